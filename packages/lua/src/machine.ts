@@ -71,7 +71,8 @@ export class Machine {
       return callee.invoke(args);
     } catch (error) {
       // The depth limit is based on an estimate, so JavaScript's stack can end first if the host has used much of it.
-      throw isStackOverflow(error) ? stackOverflow() : error;
+      if (isStackOverflow(error)) throw stackOverflow();
+      throw error;
     } finally {
       this.runtime.endRun();
     }

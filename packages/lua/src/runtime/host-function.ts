@@ -32,7 +32,7 @@ export class HostFunction extends LuaFunction {
   }
 }
 
-/** The arguments of a call, indexed from 0. The typed accessors convert and reject values as Lua's standard library does. */
+/** The arguments of a call, indexed from 0. The typed accessors convert and reject values as Lua does. */
 export class Arguments {
   readonly values: readonly Value[];
   readonly #runtime: Runtime;
