@@ -1,4 +1,4 @@
-/** The arguments of the command that a script is calling. The object and its buffers are reused for the next command. */
+/** The arguments of the command that a script is calling. The object and its buffers are reused. */
 import type { CommandArgs } from '../args.ts';
 
 /** A longer command gets buffers of its own, which are released with the next command. */
