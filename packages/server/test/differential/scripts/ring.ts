@@ -1,4 +1,5 @@
 /** Compares commands whose keys are in many slots. */
+import { createHash } from 'node:crypto';
 import { Judge, type Script } from '../script.ts';
 
 export const RING: Script = {
@@ -30,5 +31,21 @@ export const RING: Script = {
     await judge.same('MEMORY', 'USAGE', 'none');
     await judge.same('FLUSHALL');
     await judge.same('DBSIZE');
+  },
+};
+
+export const RING_SCRIPTS: Script = {
+  name: 'a loaded script runs on every leader',
+  async run(context) {
+    using judge = await Judge.open(context);
+    const source = "return {redis.call('incrby', KEYS[1], ARGV[1]), redis.call('del', KEYS[1])}";
+    const sha = createHash('sha1').update(source).digest('hex');
+    await judge.same('SCRIPT', 'LOAD', source);
+    for (let n = 0; n < 20; n += 1)
+      await judge.same('EVALSHA', n % 2 === 0 ? sha : sha.toUpperCase(), '1', `k:${n}`, `${n}`);
+    await judge.same('SCRIPT', 'KILL');
+    await judge.same('FUNCTION', 'KILL');
+    await judge.same('SCRIPT', 'FLUSH');
+    await judge.same('EVALSHA', sha, '1', 'k:0', '1');
   },
 };
