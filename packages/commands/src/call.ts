@@ -86,10 +86,15 @@ export class Call<Server extends CommandServer = CommandServer> {
   failure: unknown;
   /** Whether another node forwarded the command to this one, the leader of its keys. */
   isForwarded = false;
-  /** The partition to which a forwarded command was routed. */
+  /** The partition to which a forwarded command, or a script on the fast path, was routed. */
   partition = 0;
   /** Present if a forwarded command or transaction runs scripts. */
   scriptContext: ScriptContext | undefined;
+  /**
+   * The ring position of a script's first key, while the script runs on the fast path: at the leader, directly on its
+   * client's connection. Undefined otherwise.
+   */
+  localScriptAt: number | undefined;
   /** The context in which a script's commands run. It is kept for the next script. */
   scriptCall: Call | undefined;
   /** Present inside a transaction that has scripts. */

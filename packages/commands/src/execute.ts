@@ -32,6 +32,9 @@ const MIN_FORESEEN_KEYS = 4;
 /** Says that the command has only waited, and must be executed from the start. */
 export const RETRY: Prepared = {};
 
+/** Says that a script on the fast path runs long. It has changed nothing, and must be forwarded instead. */
+export const MUST_FORWARD: Prepared = {};
+
 /**
  * Runs a command, and returns `undefined` once the reply is written. If the command first needs asynchronous work such
  * as a disk read, returns a promise instead. The caller must then call `execute` again, passing the promise's value as
@@ -92,7 +95,7 @@ function waitForScripts(call: Call, command: Command): Promise<Prepared> | undef
 
 function continueLong(call: Call, { runLong }: Command, error: unknown): Promise<Prepared> {
   if (error !== RUNS_LONG || runLong === undefined) throw error;
-  return runLong(call);
+  return call.localScriptAt === undefined ? runLong(call) : Promise.resolve(MUST_FORWARD);
 }
 
 function run(call: Call, command: Command): void {

@@ -7,13 +7,13 @@ import { commandKeys, queuedCalls } from './table/keys.ts';
 export const BUSY = 'BUSY a script that has run for a long time holds these keys: wait, or end it with SCRIPT KILL';
 
 export function blockingHold(call: Call, command: Command): KeyHold | undefined {
-  const { db, keyspace, node, ringHost, scriptContext } = call;
+  const { db, keyspace, localScriptAt, node, ringHost, scriptContext } = call;
   // A command that runs without a leader works on copies of the records.
   if (keyspace !== node.keyspace) return undefined;
   if (ringHost === undefined && command.writes) return node.holds.covering(db, 0);
   const calls = command.runsQueue === true ? queuedCalls(call) : [{ call, command }];
   const script = calls.find((one) => one.command.script !== undefined);
-  if (script !== undefined) return node.holds.covering(script.call.db, scriptContext?.position ?? 0);
+  if (script !== undefined) return node.holds.covering(script.call.db, localScriptAt ?? scriptContext?.position ?? 0);
   for (const { bucket, position } of commandKeys(command, call)) {
     const hold = node.holds.covering(bucket, position);
     if (hold !== undefined) return hold;

@@ -1,5 +1,5 @@
 /** Decides whether a command is forwarded, and whether all of its keys have the same leader. */
-import { positionOf, slotOf } from '@torc/base/position';
+import { slotOf } from '@torc/base/position';
 import { isUnsharded, type LeaderApi } from '@torc/node/request';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
@@ -57,13 +57,13 @@ export class SharedArc {
   }
 
   takeKeys(call: Call, command: Command): void {
-    const { args, db } = call;
+    const { args, db, keyspace } = call;
     if (command.places !== undefined) {
       for (const { bucket, position } of command.places(call)) this.take(bucket, position);
       return;
     }
     for (const arg of keyArguments(command, args)) {
-      this.take(db, positionOf(args.bytes, args.starts[arg] as number, args.ends[arg] as number));
+      this.take(db, keyspace.positionOf(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number));
       // Only the first error is reported.
       if (this.problem !== undefined) return;
     }

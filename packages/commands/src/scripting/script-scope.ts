@@ -6,7 +6,7 @@ import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
-import { Resend, type ScriptContext } from '../routing/script-context.ts';
+import { Resend } from '../routing/script-context.ts';
 import { OTHER_PLACES, unroutable } from '../routing/shared-arc.ts';
 import { keyArguments, onlyKeyArgument } from '../table/keys.ts';
 
@@ -14,27 +14,31 @@ const OTHER_SLOT =
   'CROSSSLOT the script used a key of another slot, so nothing was written: give its keys the same hash tag, or use an unsharded database';
 
 /** Returns `undefined` on a standalone node, where a script may use any key. */
-export function scopeOf({ partition, ringHost, scriptContext }: Call): ScriptScope | undefined {
+export function scopeOf({ localScriptAt, partition, ringHost, scriptContext }: Call): ScriptScope | undefined {
   if (ringHost === undefined) return undefined;
+  if (localScriptAt !== undefined) return new ScriptScope(ringHost.leaders, partition, localScriptAt, false);
   if (scriptContext === undefined)
     throw new CommandAborted('ERR malformed forwarded command: a script lacks its context');
-  return new ScriptScope(ringHost.leaders, partition, scriptContext);
+  return new ScriptScope(ringHost.leaders, partition, scriptContext.position, scriptContext.isGuess);
 }
 
 export class ScriptScope implements HoldScope {
   readonly partition: number;
   readonly #leaders: LeaderApi;
-  readonly #context: ScriptContext;
+  readonly #position: number;
+  readonly #isGuess: boolean;
 
-  constructor(leaders: LeaderApi, partition: number, context: ScriptContext) {
+  /** For `position` and `isGuess`, see `ScriptContext`. */
+  constructor(leaders: LeaderApi, partition: number, position: number, isGuess: boolean) {
     this.partition = partition;
     this.#leaders = leaders;
-    this.#context = context;
+    this.#position = position;
+    this.#isGuess = isGuess;
   }
 
   covers(bucket: number, position: number): boolean {
     const { partition } = this;
-    const isInSlot = isUnsharded(partition) || slotOf(position) === slotOf(this.#context.position);
+    const isInSlot = isUnsharded(partition) || slotOf(position) === slotOf(this.#position);
     return isInSlot && this.#leaders.partitionAt(bucket, position) === partition;
   }
 
@@ -53,9 +57,9 @@ export class ScriptScope implements HoldScope {
   #requireKey(bucket: number, position: number): void {
     const leaders = this.#leaders;
     if (this.covers(bucket, position) && leaders.admits(this.partition, bucket)) return;
-    if (!this.covers(bucket, this.#context.position)) throw new CommandAborted(OTHER_PLACES);
+    if (!this.covers(bucket, this.#position)) throw new CommandAborted(OTHER_PLACES);
     if (!leaders.admits(this.partition, bucket)) throw new CommandAborted(unroutable(leaders, bucket));
-    throw this.#context.isGuess ? new Resend(position) : new CommandAborted(OTHER_SLOT);
+    throw this.#isGuess ? new Resend(position) : new CommandAborted(OTHER_SLOT);
   }
 }
 

@@ -2,8 +2,9 @@
 import type { Call } from '@torc/commands/call';
 import type { Command, Prepared } from '@torc/commands/command';
 import { dispatch } from '@torc/commands/dispatch';
-import { execute } from '@torc/commands/execute';
+import { execute, MUST_FORWARD } from '@torc/commands/execute';
 import { readLevelAt } from '@torc/commands/routing/levels';
+import { SharedArc } from '@torc/commands/routing/shared-arc';
 import type { LeaderApi } from '@torc/node/request';
 import type { EngineKey } from '@torc/storage/key';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
@@ -88,13 +89,21 @@ export class Dispatcher {
   #route(command: Command, local: LeaderApi['local']): boolean {
     const ring = this.#ring;
     if (ring.any && ring.waitsBehind(command)) this.#decoder.rewind();
-    else if ((command.isSimple || ring.isSimple(command)) && beginLocal(this.#call, command, local)) {
-      if (!this.#runHere(command)) local.cancel();
+    else if (this.#beginsLocally(command, local)) {
+      const hasRun = this.#runHere(command);
+      this.#call.localScriptAt = undefined;
+      if (!hasRun) local.cancel();
       else if (endLocal(this.#call, local)) return true;
       else this.#forward(command);
     } else if (!ring.isRouted(command)) return this.#runHere(command);
     else if (!this.#isPaused(command)) this.#forward(command);
     return false;
+  }
+
+  #beginsLocally(command: Command, local: LeaderApi['local']): boolean {
+    const call = this.#call;
+    if (command.script !== undefined) return this.prepared !== MUST_FORWARD && beginLocalScript(call, command, local);
+    return (command.isSimple || this.#ring.isSimple(command)) && beginLocal(call, command, local);
   }
 
   #runHere(command: Command): boolean {
@@ -159,6 +168,20 @@ function beginLocal(call: Call, { keys, writes }: Command, local: LeaderApi['loc
   if (!local.begin(db, position, writes, writes ? session.writeLevel : readLevelAt(call, position))) return false;
   const arc = writes ? call.ringHost?.leaders.arcAt(db, position) : undefined;
   if (arc !== undefined) session.recentWrites.addLocal(arc);
+  return true;
+}
+
+/** Like `beginLocal`, for a script whose declared keys are in one slot, or in an unsharded database. */
+function beginLocalScript(call: Call, command: Command, local: LeaderApi['local']): boolean {
+  const { db, ringHost, session } = call;
+  if (ringHost === undefined || session.readLevel !== 'quorum' || session.writeLevel !== 'quorum') return false;
+  const place = new SharedArc(ringHost.leaders);
+  place.takeKeys(call, command);
+  const { arc, position, problem } = place;
+  if (arc === undefined || problem !== undefined || !local.begin(db, position, command.writes, 'quorum')) return false;
+  call.localScriptAt = position;
+  call.partition = ringHost.leaders.partitionAt(db, position) as number;
+  if (command.writes) session.recentWrites.addLocal(arc);
   return true;
 }
 

@@ -62,6 +62,11 @@ describe('scripts on a ring', () => {
     assert.deepEqual(await ask(0, ['SCRIPT', 'EXISTS', sha1Hex(source)]), ['*[:"1"]']);
   });
 
+  test('a long script runs once, whether or not the node that is asked leads its key', async () => {
+    const source = "local count = redis.call('INCR', KEYS[1]) for i = 1, 3e6 do end return count";
+    for (const node of [0, 1, 2]) assert.deepEqual(await ask(node, ['EVAL', source, '1', 'long']), [`:"${node + 1}"`]);
+  });
+
   test('a script cannot make its node send it again', async () => {
     const source = "redis.call('INCR', KEYS[1]) return redis.error_reply('?source again')";
     const replies = await ask(0, ['EVAL', source, '1', 'imitation'], ['GET', 'imitation']);
