@@ -3,7 +3,7 @@ import { slotOf } from '@torc/base/position';
 import { isUnsharded, type LeaderApi } from '@torc/node/request';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { keyArguments } from '../table/keys.ts';
+import { keyArguments, onlyKeyArgument } from '../table/keys.ts';
 
 export const CROSS_SLOT =
   "CROSSSLOT Keys in request don't hash to the same slot: give them the same hash tag, or use an unsharded database";
@@ -57,15 +57,21 @@ export class SharedArc {
   }
 
   takeKeys(call: Call, command: Command): void {
-    const { args, db, keyspace } = call;
+    const { args } = call;
     if (command.places !== undefined) {
       for (const { bucket, position } of command.places(call)) this.take(bucket, position);
       return;
     }
+    const only = onlyKeyArgument(command, args);
+    if (only > 0) return this.#takeArgument(call, only);
     for (const arg of keyArguments(command, args)) {
-      this.take(db, keyspace.positionOf(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number));
+      this.#takeArgument(call, arg);
       // Only the first error is reported.
       if (this.problem !== undefined) return;
     }
+  }
+
+  #takeArgument({ args, db, keyspace }: Call, arg: number): void {
+    this.take(db, keyspace.positionOf(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number));
   }
 }

@@ -42,7 +42,7 @@ function runResolved(call: Call, script: ResolvedScript, allowance: Allowance): 
   try {
     node.withFrozenClock(() => server.scripts.interpreter.run(invocationOf(call, script), host, commands.reply));
     reply.reserveValues(commands.reply.end);
-    reply.range(commands.reply.copyFrom(0));
+    reply.append(commands.reply);
     commands.keepMessages();
   } finally {
     commands.close();

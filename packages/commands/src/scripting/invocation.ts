@@ -1,6 +1,6 @@
 /** Finds the program that a call of EVAL, EVALSHA or FCALL names, and checks that the call may run it. */
 import { isUnsharded } from '@torc/node/request';
-import { argText, NOT_AN_INTEGER } from '../args.ts';
+import { argText, type CommandArgs, NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
@@ -43,12 +43,15 @@ export function resolveScript(call: Call, { script, writes }: ScriptCommand): Re
 }
 
 export function invocationOf({ args, reply }: Call, { program, functionName, keyCount }: ResolvedScript): Invocation {
-  const keys: string[] = [];
-  const rest: string[] = [];
-  for (let arg = FIRST_SCRIPT_KEY; arg < args.count; arg += 1) {
-    (arg < FIRST_SCRIPT_KEY + keyCount ? keys : rest).push(argText(args, arg));
-  }
-  return { program, functionName, keys, args: rest, protocol: reply.protocol };
+  const firstArg = FIRST_SCRIPT_KEY + keyCount;
+  const keys = textsOf(args, FIRST_SCRIPT_KEY, firstArg);
+  return { program, functionName, keys, args: textsOf(args, firstArg, args.count), protocol: reply.protocol };
+}
+
+function textsOf(args: CommandArgs, first: number, end: number): string[] {
+  const texts = new Array<string>(end - first);
+  for (let arg = first; arg < end; arg += 1) texts[arg - first] = argText(args, arg);
+  return texts;
 }
 
 /** Returns an argument that may be the source of a program. Throws a `CommandAborted` if it is too long. */

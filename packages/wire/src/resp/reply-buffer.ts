@@ -276,6 +276,13 @@ export class ReplyBuffer {
     this.end += end - start;
   }
 
+  /** Appends all bytes of another buffer. */
+  append(other: ReplyBuffer): void {
+    this.reserve(other.end);
+    copyWords(other.#viewed(), 0, other.end, this.#viewed(), this.end);
+    this.end += other.end;
+  }
+
   /**
    * Returns a copy of the buffered bytes from offset `start` on, followed by `extraBytes` zeros. The copy is for
    * short-term use only.

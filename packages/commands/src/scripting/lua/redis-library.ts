@@ -89,12 +89,13 @@ function request(
 /** Converts the arguments of `redis.call` to a command. A string result describes what is wrong with them. */
 function wordsOf({ values }: Arguments, runtime: Runtime): string[] | string {
   if (values.length === 0) return 'Please specify at least one argument for this redis lib call';
-  const words: string[] = [];
+  const words = new Array<string>(values.length);
   let bytes = 0;
-  for (const value of values) {
+  for (let at = 0; at < values.length; at += 1) {
+    const value = values[at];
     const word = typeof value === 'number' ? formatNumber(value, 17) : value;
     if (typeof word !== 'string') return 'Lua redis lib command arguments must be strings or integers';
-    words.push(word);
+    words[at] = word;
     bytes += word.length;
   }
   // The host copies the words, so a long string that is passed many times could exceed the memory limit.
