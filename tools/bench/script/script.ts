@@ -40,7 +40,8 @@ export async function benchScript(options: ScriptBenchOptions): Promise<void> {
   for (const { name, aim, start } of SETUPS) {
     mkdirSync(join(dataRoot, name));
     const pair = await start(join(dataRoot, name), options);
-    for (const pipeline of options.pipelines) {
+    // The deepest pipeline comes first, because it warms up the JavaScript compiler much sooner.
+    for (const pipeline of options.pipelines.toSorted((a, b) => b - a)) {
       const measured = await compare(pair, pipeline, options);
       console.log(`${name}, pipeline ${pipeline}: ${summary(measured)}; the aim is ${aim}`);
       rows.push({ setup: name, pipeline, ...measured });
