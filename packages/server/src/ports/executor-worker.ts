@@ -12,6 +12,7 @@
  *
  * Worker modules are located with `moduleBeside`, because the build changes file extensions but does not rewrite URLs.
  */
+import process from 'node:process';
 import { Worker } from 'node:worker_threads';
 import { assert } from '@torc/base/assert';
 import { ExecutorError } from '@torc/base/errors';
@@ -21,6 +22,15 @@ import type { JobReply, JobRequest, WorkerSettings } from './executor-messages.t
 /** The URL of a module in the same folder as the file URL `importer`, with the same extension (`.ts` or `.js`). */
 export function moduleBeside(importer: string, name: string): string {
   return new URL(`./${name}.${importer.endsWith('.ts') ? 'ts' : 'js'}`, importer).href;
+}
+
+/**
+ * Returns the URL with which to start a worker on a module. A worker inherits the flag `--input-type` from a program
+ * that was started with `--eval`, and then rejects a file as its entry point. It still accepts an import of that file.
+ */
+export function workerEntry(module: string): URL {
+  if (!process.execArgv.some((flag) => flag.startsWith('--input-type'))) return new URL(module);
+  return new URL(`data:text/javascript,${encodeURIComponent(`import ${JSON.stringify(module)};`)}`);
 }
 
 /**
@@ -106,7 +116,7 @@ class JobThread {
   #onIdle: (() => void) | undefined;
 
   constructor(settings: WorkerSettings) {
-    const entry = new URL(moduleBeside(import.meta.url, 'executor-worker-entry'));
+    const entry = workerEntry(moduleBeside(import.meta.url, 'executor-worker-entry'));
     this.#worker = new Worker(entry, {
       workerData: settings,
       resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB },

@@ -13,7 +13,7 @@ import type {
   ScriptWorkers,
   WorkerRun,
 } from '@torc/commands/scripting/lua/bridge';
-import { moduleBeside } from '../ports/executor-worker.ts';
+import { moduleBeside, workerEntry } from '../ports/executor-worker.ts';
 
 const IDLE_MS = 30_000;
 
@@ -84,7 +84,7 @@ class Thread {
     const { port1, port2 } = new MessageChannel();
     const workerData: ThreadSettings = { maxDepth: MAX_DEPTH, replies: port2, signal: this.#signal };
     this.#replies = port1;
-    this.#worker = new Worker(new URL(moduleBeside(import.meta.url, 'script-thread-entry')), {
+    this.#worker = new Worker(workerEntry(moduleBeside(import.meta.url, 'script-thread-entry')), {
       workerData,
       transferList: [port2],
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MIB, stackSizeMb: STACK_MIB },
