@@ -77,6 +77,10 @@ export class ReplyValues extends ReplyBuffer {
     this.raw(range.view());
   }
 
+  override append(other: ReplyBuffer): void {
+    this.range(other.copyFrom(0));
+  }
+
   take(): Reply {
     const reply = this.#reply;
     assert(reply !== undefined && this.#open.length === 0 && this.end === 0, 'a command writes a whole reply');
