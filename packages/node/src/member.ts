@@ -38,6 +38,7 @@ import { RingScan } from './scan/ring-scan.ts';
 import { PlacementRequests } from './membership/placement-requests.ts';
 import { StartCheck } from './membership/start-check.ts';
 import { TopologyMaker } from './membership/topology-maker.ts';
+import { noteStrayKeys } from './replication/stray-keys.ts';
 import { DocumentExchange, type DocumentName, type DocumentReplica } from './membership/document-exchange.ts';
 import type { HeardStarts } from './membership/heard-starts.ts';
 import { RecoveryStatus } from './store/recovery-status.ts';
@@ -276,8 +277,12 @@ function forgetting(stamps: StampSource, recordStore: RecordStore): () => boolea
  * Creates this node's view of the stored topology. Also registers listeners that adjust how timestamps and version
  * vectors are issued when the topology changes.
  */
-function ringView({ identity, ports, recordStore, stamps }: NodeParts, files: ClusterFiles): RingView {
-  const ring = new RingView(identity.actor, files.topology, (bytes) => files.topologyFile.save(bytes), ports.probe);
+function ringView({ engine, identity, ports, recordStore, stamps }: NodeParts, files: ClusterFiles): RingView {
+  const save = (bytes: Uint8Array, next: Topology): Promise<void> => {
+    noteStrayKeys(engine, ring.topology, next);
+    return files.topologyFile.save(bytes);
+  };
+  const ring: RingView = new RingView(identity.actor, files.topology, save, ports.probe);
   stamps.believeAll(ring.isRebuildingAnywhere);
   ring.onChange(() => stamps.believeAll(ring.isRebuildingAnywhere));
   let held = ring.heldReplicas;

@@ -31,3 +31,5 @@ export const STATE_END_CHECKSUM = 9;
  * manifest.
  */
 export const STATE_KEPT_LOG = 10;
+/** 1 while the directory may hold keys from before a change of their database's layout, and otherwise 0. */
+export const STATE_STRAY_KEYS = 11;

@@ -7,6 +7,7 @@ import {
   STATE_HEARD_STAMP,
   STATE_KEPT_LOG,
   STATE_STAMP_CEILING,
+  STATE_STRAY_KEYS,
   STATE_WALL_MS,
 } from '@torc/storage/state-names';
 import { countText, renderTable, sizeCell, sizeText } from '../table.ts';
@@ -19,6 +20,7 @@ const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
   [STATE_WALL_MS, 'wall clock'],
   [STATE_HEARD_STAMP, 'highest peer stamp'],
   [STATE_KEPT_LOG, 'log kept from segment'],
+  [STATE_STRAY_KEYS, 'may have keys of an earlier layout'],
 ]);
 
 export function manifestText(report: ManifestReport): string {

@@ -21,19 +21,21 @@ export interface KeyLocation {
   readonly placement: Placement;
 }
 
+/** Writes a topology durably. `bytes` is its encoding. */
+type SaveTopology = (bytes: Uint8Array, topology: Topology) => Promise<void>;
+
 export class RingView {
   readonly actor: number;
   #topology: Topology;
   #bytes: Uint8Array | undefined;
   #isDraining: boolean;
   readonly #listeners: ((topology: Topology) => void)[] = [];
-  readonly #save: (bytes: Uint8Array) => Promise<void>;
+  readonly #save: SaveTopology;
   /** Ensures that new topologies are adopted one at a time. */
   #turn: Promise<unknown> = Promise.resolve();
   readonly #alwaysKeepsHints: boolean;
 
-  /** `save` writes an encoded topology durably. */
-  constructor(actor: number, topology: Topology, save: (bytes: Uint8Array) => Promise<void>, probe?: Probe) {
+  constructor(actor: number, topology: Topology, save: SaveTopology, probe?: Probe) {
     this.#alwaysKeepsHints = probe?.planted('member-removed-acknowledges') === true;
     this.#isDraining = isDraining(topology, actor);
     this.actor = actor;
@@ -159,7 +161,7 @@ export class RingView {
     if (topology.epoch <= this.epoch) return true;
     const bytes = encodeTopology(topology);
     try {
-      await this.#save(bytes);
+      await this.#save(bytes, topology);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       return false;

@@ -11,13 +11,15 @@ import type { StoredPartition, Leadership } from '@torc/cluster/leadership';
 import { EMPTY_COPY, OLD_COPY, type Placement } from '@torc/cluster/replication/replica';
 import { NO_TERM } from '@torc/cluster/replication/term';
 import { isUnsharded } from '@torc/cluster/ring/partition-number';
-import { hasUnshardedClass, layoutOf, unshardedDatabases } from '@torc/cluster/topology/database-layout';
+import { hasUnshardedClass, unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { isUnanimous, type Topology } from '@torc/cluster/topology/topology';
 import { runAside } from '@torc/storage/run-aside';
+import { STATE_STRAY_KEYS } from '@torc/storage/state-names';
 import type { Needs } from '../shared-parts.ts';
 import { type OldRecords, readOldRecords } from './copies/old-records.ts';
 import type { EngineCopies } from './engine-copies.ts';
 import { Partitions } from './partitions.ts';
+import { nonEmptyDatabases, strayDatabases } from './stray-keys.ts';
 
 export interface PlacingParts extends Needs<'clock' | 'ring' | 'recoveryStatus' | 'engine'> {
   /** Splits all partitions `times` times, and calls `renumber` once to switch to the new numbering. */
@@ -36,8 +38,8 @@ export class Placing {
   readonly #parts: PlacingParts;
   #looked: Topology;
   #placed: Topology | undefined;
-  /** The topology whose layout of databases the stored keys are known to follow. */
-  #laidOut: Topology;
+  /** The topology whose layout of databases the stored keys are known to follow, if there is one. */
+  #laidOut: Topology | undefined;
   #old: { readonly topology: Topology; readonly records: OldRecords | undefined } | undefined;
   #isReading = false;
   #doublesAtMs: number | undefined;
@@ -51,7 +53,7 @@ export class Placing {
   constructor(parts: PlacingParts) {
     this.#parts = parts;
     this.#looked = parts.ring.topology;
-    this.#laidOut = this.#looked;
+    this.#laidOut = parts.engine.state(STATE_STRAY_KEYS) === 0 ? this.#looked : undefined;
     this.partitions = new Partitions(this.#looked);
   }
 
@@ -178,21 +180,13 @@ export class Placing {
     this.#removeStrayKeys(leadership, copies);
   }
 
-  /**
-   * A database is empty when its layout changes, but an outdated disk may still have its keys. Their deletion is not in
-   * the log of the partitions that they now belong to, so no catch-up would remove them. This rebuilds the local
-   * replicas of those partitions, and deletes the keys of the others.
-   */
+  /** Rebuilds the local replicas that may have stray keys (`stray-keys.ts`), and deletes those of other partitions. */
   #removeStrayKeys(leadership: Leadership, copies: EngineCopies): void {
     const { engine, ring } = this.#parts;
     const [before, now] = [this.#laidOut, this.#looked];
+    const stray = before === undefined ? nonEmptyDatabases(engine, now) : strayDatabases(engine, before, now);
     this.#laidOut = now;
-    // A ring of one member keeps its keys when the layout changes.
-    if (before.members.length === 1 || now.members.length === 1) return;
-    const stray = [...this.partitions.buckets].filter(
-      (db) => layoutOf(before, db) !== layoutOf(now, db) && engine.valueCount(db) > 0,
-    );
-    if (stray.length === 0) return;
+    if (before !== undefined && stray.length === 0) return;
     for (const { partition, placement } of this.partitions.all()) {
       if (!stray.some((db) => this.partitions.spans(partition, db))) continue;
       const isOwn = copies.holds(partition) || placement.replicas.some(({ actor }) => actor === ring.actor);
@@ -200,6 +194,9 @@ export class Placing {
       if (!isOwn) copies.drop(partition);
       else if (hasOther) leadership.maintenance.discard(partition);
     }
+    engine.setStatesLater([[STATE_STRAY_KEYS, 0]], (isDurable) => {
+      if (!isDurable) this.#laidOut = before;
+    });
   }
 
   #based(partition: number, found: StoredPartition | undefined): StoredPartition | undefined {

@@ -6,6 +6,7 @@ import { DatabaseApi } from '@torc/node/admin/database-api';
 import { GrowthApi } from '@torc/node/admin/growth-api';
 import { rangesIn } from '@torc/node/replication/copies/change-list';
 import { bucketAt } from '@torc/storage/key';
+import { STATE_STRAY_KEYS } from '@torc/storage/state-names';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import type { Reply } from '@torc/wire/resp/reply';
 import { smallRing } from '../../src/bugs/small-ring.ts';
@@ -94,8 +95,8 @@ test('the database stays closed while a member has a partly received copy of a p
   assert.equal(closureOf(world.topology), undefined);
 });
 
-test('a disk from before the change loses its old keys, and its multi-key write reaches the new leaders', async () => {
-  const world = await newRing();
+/** Starts a member, cut off, on a disk that has keys from before the database was emptied and sharded again. */
+async function startOutdated(world: ClusterWorld): Promise<{ outdated: SimMember; cut: { heal(): void } }> {
   await changeLayout(world, 'unsharded');
   await ask(world, ['MSET', ...KEYS.flatMap((key) => [`old-${key}`, 'value'])]);
   const outdated = world.members.findLast((member) => keyCount(member) > 0) as SimMember;
@@ -107,6 +108,29 @@ test('a disk from before the change loses its old keys, and its multi-key write 
   outdated.restoreDisk(image);
   const cut = world.network.isolate([outdated.host]);
   await world.settle(outdated.start());
+  return { outdated, cut };
+}
+
+test('a disk from before the change loses its old keys, even if it crashes as it learns of the change', async () => {
+  const world = await newRing();
+  const { outdated, cut } = await startOutdated(world);
+  // The member stores the new topology, but never gets as far as applying it.
+  const { maintenance } = outdated.running.leaders.leadership ?? assert.fail('replication has not begun');
+  maintenance.discard = (): void => {};
+  outdated.running.leaders.copies.drop = (): void => {};
+  outdated.running.node.engine.setStatesLater = (): void => {};
+  cut.heal();
+  while (layoutOf(outdated.running.ring.topology, DB) === 'unsharded') await world.pass(1);
+  outdated.crash('process');
+  await world.settle(outdated.start());
+  await world.pass(15_000);
+  assert.equal(allCopies(world), 0);
+  assert.equal(outdated.running.node.engine.state(STATE_STRAY_KEYS), 0);
+});
+
+test('a disk from before the change loses its old keys, and its multi-key write reaches the new leaders', async () => {
+  const world = await newRing();
+  const { outdated, cut } = await startOutdated(world);
   await world.pass(12_000);
   assert.equal(layoutOf(outdated.running.ring.topology, DB), 'unsharded');
   assert.equal(await ask(world, SET_ALL, outdated), 'OK');

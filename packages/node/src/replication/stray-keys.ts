@@ -1,0 +1,29 @@
+/**
+ * A database is empty when its layout changes, but an outdated disk may still have its keys. They are *stray*: their
+ * deletion is not in the log of the partitions that they now belong to, so no catch-up would remove them.
+ *
+ * Only the comparison of two topologies reveals them. The node therefore makes a durable note before it replaces its
+ * stored topology, in case it crashes before it has discarded the affected replicas.
+ */
+import { DiskError } from '@torc/base/errors';
+import { layoutOf } from '@torc/cluster/topology/database-layout';
+import type { Topology } from '@torc/cluster/topology/topology';
+import type { Engine } from '@torc/storage/engine';
+import { STATE_STRAY_KEYS } from '@torc/storage/state-names';
+
+/** Returns the databases that have local keys, and whose layout differs between the topologies. */
+export function strayDatabases(engine: Engine, before: Topology, now: Topology): number[] {
+  // A ring of one member keeps its keys when the layout changes.
+  if (before.members.length === 1 || now.members.length === 1) return [];
+  return nonEmptyDatabases(engine, now).filter((db) => layoutOf(before, db) !== layoutOf(now, db));
+}
+
+export function nonEmptyDatabases(engine: Engine, { buckets }: Topology): number[] {
+  return buckets.map(({ db }) => db).filter((db) => engine.valueCount(db) > 0);
+}
+
+/** Call before `next` is stored. Throws a `DiskError` if the note cannot be written. */
+export function noteStrayKeys(engine: Engine, current: Topology, next: Topology): void {
+  if (strayDatabases(engine, current, next).length === 0 || engine.setState(STATE_STRAY_KEYS, 1)) return;
+  throw new DiskError('full', '', 'cannot store a new topology because the disk is full');
+}
