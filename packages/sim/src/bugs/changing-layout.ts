@@ -69,7 +69,11 @@ class ChangingLayout {
     }
     this.#isOver = true;
     await world.settle(this.#reopen(Promise.all(actors)));
-    for (const key of this.#unsure) await world.settle(this.#remove(key));
+    for (const key of this.#unsure.splice(0)) {
+      await world.settle(this.#remove(key));
+      if (this.#unsure.length > 0)
+        return { violations: [...this.#violations, `${key} cannot be deleted`], ...this.#counts };
+    }
     await world.pass(3000);
     const keeper = world.members.find(({ running }) => running.node.engine.valueCount(DB) > 0);
     if (keeper !== undefined) this.#violations.push(`${keeper.id} still has a key that was deleted`);
