@@ -67,6 +67,8 @@ describe('commands on a ring of three with leaders', { skip: torcOnly || redisCl
       for (const example of EXAMPLES) {
         // A ring rejects SWAPDB, as Redis Cluster does.
         if (example.command === 'swapdb') continue;
+        // redis-cli never exits after it has subscribed. `command-examples.long.test.ts` checks these examples.
+        if (/^[ps]?subscribe$/.test(example.command)) continue;
         const input = example.exchanges.map(({ request }) => `${request}\n`).join('');
         const isOverSlots = OVER_SLOTS.has(example.command);
         const { port } = ring.node(number);
