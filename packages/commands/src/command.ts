@@ -119,7 +119,10 @@ export type Caller = Pick<Call, 'args' | 'session'>;
 
 /** Receives the reply to one forwarded command. */
 export interface ReplySink {
-  /** `reply`: RESP bytes, or a function that writes them. `tookUs`: the time that the command took at its leader. */
+  /**
+   * Delivers the reply, as RESP bytes or as a function that writes them. `tookUs` is the time that the command took on
+   * its leader.
+   */
   settle(reply: ByteRange | Render, tookUs: number, caller: Caller): void;
 }
 

@@ -35,7 +35,7 @@ export class Outbox {
   messageBytes = 0;
   #entries: Entry[] = [];
   #eventBytes = 0;
-  /** The number of events that were dropped because the command had too many. */
+  /** The number of keyspace events that were dropped because the running command exceeded their size limit. */
   #droppedEvents = 0;
 
   /** Adds a message. Throws a `Refusal` if the command has published too much. */

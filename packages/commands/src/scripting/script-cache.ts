@@ -33,7 +33,7 @@ export class ScriptCache {
     return this.#loaded.get(sha) ?? this.#evaluated.get(sha);
   }
 
-  /** Like `find`, for the `SHA_CHARS` hexadecimal digits at `start`, which may be in upper case. */
+  /** Looks up the script whose hexadecimal SHA-1, in upper or lower case, begins at `bytes[start]`. */
   findAt(bytes: Uint8Array, start: number): Program | undefined {
     let hash = 0;
     for (let i = 0; i < 4; i += 1) hash = hash * 31 + (bytes[start + i] as number);

@@ -15,9 +15,12 @@ import { LimitError } from './errors.ts';
 export interface Budget {
   /** Default: unlimited, for a host that ends runs in `onCheckpoint`. */
   readonly maxSteps?: number;
-  /** The limit on the memory count. Default: 64 MiB. */
+  /** The maximum memory that one run may use. Default: 64 MiB. */
   readonly maxMemoryBytes?: number;
-  /** Collects garbage, and returns the bytes still in use. Only a run that has a heap to itself can provide this. */
+  /**
+   * Collects garbage, and returns the heap bytes still in use. Set it only in a worker thread, where the heap holds
+   * nothing but the script's data.
+   */
   readonly measureHeap?: () => number;
   /** The limit on `Frame.depth`. The default suits a stack of 1 MB, and allows about 400 calls of a simple function. */
   readonly maxDepth?: number;

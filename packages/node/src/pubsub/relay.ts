@@ -50,7 +50,10 @@ export class Relay implements RingBroker {
     broker.ring = this;
   }
 
-  /** A member that has not been connected since this node started has no reachable subscribers, and does not count. */
+  /**
+   * The name of a member whose release lacks pub/sub, if there is one. Members that this node has not been connected to
+   * since it started are ignored, because no message could reach their subscribers anyway.
+   */
   get outdatedMember(): string | undefined {
     const actor = this.#parts.peers.knownFeatures.lacking(PUBSUB)[0];
     return actor === undefined ? undefined : this.#parts.ring.nameOf(actor);
