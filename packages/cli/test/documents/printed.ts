@@ -44,7 +44,11 @@ const COMMAND = /^(\$ |[A-Z_]+=\S* ?|torc |npm |npx |node |node_modules\/|redis-
 export function commandsOf({ language, lines }: PrintedBlock): readonly PrintedCommand[] {
   if (language !== 'sh' && (language !== '' || !COMMAND.test(lines[0] ?? ''))) return [];
   const isSession = lines[0]?.startsWith('$ ') === true;
-  const typed = isSession ? lines.filter((line) => line.startsWith('$ ')) : lines;
+  const joined = lines
+    .join('\n')
+    .replaceAll(/\\\n */g, '')
+    .split('\n');
+  const typed = isSession ? joined.filter((line) => line.startsWith('$ ')) : joined;
   const commands: PrintedCommand[] = [];
   // A background job and the lines up to its `wait` are joined into one command, so that they run in one shell.
   let job = '';
