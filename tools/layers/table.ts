@@ -52,7 +52,7 @@ export const layers: readonly Layer[] = [
   {
     name: 'sim',
     about: 'simulator, workloads, checkers',
-    imports: ['server', 'commands', 'node', 'client', 'cluster', 'storage', 'wire', 'base'],
+    imports: ['server', 'commands', 'node', 'client', 'cluster', 'collections', 'storage', 'wire', 'base'],
     testsMay: [],
     pure: false,
     entries: [],
@@ -60,7 +60,7 @@ export const layers: readonly Layer[] = [
   {
     name: 'server',
     about: 'sockets, files, signals, workers: the I/O shell',
-    imports: ['commands', 'node', 'storage', 'wire', 'base'],
+    imports: ['commands', 'node', 'collections', 'storage', 'wire', 'base'],
     testsMay: ['sim', 'client', 'cluster'],
     pure: false,
     entries: ['ports/executor-worker-entry.ts', 'scripts/script-thread-entry.ts', 'engine-jobs.ts'],
@@ -76,7 +76,7 @@ export const layers: readonly Layer[] = [
   {
     name: 'commands',
     about: 'Redis commands: table, execution, routing',
-    imports: ['lua', 'node', 'storage', 'wire', 'base'],
+    imports: ['lua', 'node', 'collections', 'storage', 'wire', 'base'],
     testsMay: ['sim'],
     pure: true,
     entries: [],
@@ -93,7 +93,7 @@ export const layers: readonly Layer[] = [
   {
     name: 'node',
     about: 'composes a node out of ports; no I/O',
-    imports: ['cluster', 'storage', 'wire', 'base'],
+    imports: ['cluster', 'collections', 'storage', 'wire', 'base'],
     testsMay: ['sim'],
     pure: true,
     entries: [],
@@ -101,6 +101,14 @@ export const layers: readonly Layer[] = [
   {
     name: 'cluster',
     about: 'placement, replication and gossip protocols',
+    imports: ['base'],
+    testsMay: ['sim'],
+    pure: true,
+    entries: [],
+  },
+  {
+    name: 'collections',
+    about: 'counted B+trees for the collection types',
     imports: ['base'],
     testsMay: ['sim'],
     pure: true,

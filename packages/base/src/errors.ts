@@ -62,6 +62,7 @@ export type RefusalCode =
   | 'memory-full'
   | 'bad-name'
   | 'bad-prefix'
+  | 'unsupported'
   | 'stopped';
 
 export class Refusal extends Error {

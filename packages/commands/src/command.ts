@@ -16,6 +16,7 @@ export type CommandFlag =
   | 'readonly'
   | 'denyoom'
   | 'admin'
+  | 'blocking'
   | 'pubsub'
   | 'noscript'
   | 'loading'
@@ -35,9 +36,16 @@ export type CommandGroup =
   | 'cluster'
   | 'connection'
   | 'generic'
+  | 'geo'
+  | 'hash'
+  | 'hyperloglog'
+  | 'list'
   | 'pubsub'
   | 'scripting'
   | 'server'
+  | 'set'
+  | 'sorted-set'
+  | 'stream'
   | 'string'
   | 'transactions';
 
@@ -45,10 +53,18 @@ export type CommandGroup =
 export type AclCategory =
   | 'admin'
   | 'bitmap'
+  | 'blocking'
   | 'connection'
   | 'dangerous'
+  | 'geo'
+  | 'hash'
+  | 'hyperloglog'
   | 'keyspace'
+  | 'list'
   | 'scripting'
+  | 'set'
+  | 'sortedset'
+  | 'stream'
   | 'string'
   | 'transaction';
 
@@ -233,6 +249,11 @@ export interface TransactionTraits {
    * applies those writes before it runs such a command.
    */
   readonly readsEngine?: boolean | undefined;
+  /**
+   * Whether the command opens collections. It then needs a leader or a whole replica, and writes through a write set.
+   * Default: true in the groups of the collection types.
+   */
+  readonly opensCollections?: boolean | undefined;
 }
 
 export interface PubSubTraits {
@@ -298,6 +319,8 @@ export interface Command
    * depend on replication.
    */
   readonly runsInScripts: boolean;
+  /** Whether it has the flag `denyoom`: it is rejected while the disk or the memory is full. */
+  readonly needsRoom: boolean;
   /** Whether it has the flag `movablekeys`: `keys` does not describe all of its keys. */
   readonly hasMovableKeys: boolean;
   /**

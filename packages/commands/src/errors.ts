@@ -11,10 +11,13 @@ export const REFUSAL_CODES: Readonly<Record<RefusalCode, string>> = {
   'memory-full': 'OOM',
   'bad-name': 'ERR',
   'bad-prefix': 'ERR',
+  unsupported: 'ERR',
   stopped: 'STOPPED',
 };
 
 export const EXEC_ABORT = 'EXECABORT Transaction discarded because of: ';
+
+export const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong kind of value';
 
 export const RING_ONLY = 'ERR this node is alone (standalone), and this command requires a ring; see torc start --help';
 
@@ -54,32 +57,6 @@ function oneLine(text: string): string {
 const INSTEAD: ReadonlyMap<string, string> = new Map(
   (
     [
-      [
-        'Torc keeps strings only: store a list as one value, or as keys that share a {tag}',
-        'lpush rpush lpushx rpushx lpop rpop lrange llen lindex lset linsert lrem ltrim lpos lmove lmpop rpoplpush blpop brpop blmove blmpop brpoplpush',
-      ],
-      [
-        'Torc keeps strings only: store each hash field as its own key, such as {name}:field',
-        'hset hget hdel hgetall hmset hmget hexists hkeys hvals hlen hincrby hincrbyfloat hsetnx hscan hstrlen hrandfield',
-      ],
-      [
-        'Torc keeps strings only: store each set member as its own key, such as {name}:member',
-        'sadd srem smembers sismember smismember scard spop srandmember smove sinter sintercard sinterstore sunion sunionstore sdiff sdiffstore sscan',
-      ],
-      [
-        'Torc keeps strings only, and has no sorted sets',
-        'zadd zrem zscore zmscore zrange zrangestore zrevrange zrangebyscore zrevrangebyscore zrangebylex zrevrangebylex zrank zrevrank zcard zcount zlexcount zincrby zpopmin zpopmax zmpop bzpopmin bzpopmax bzmpop zunion zunionstore zinter zintercard zinterstore zdiff zdiffstore zscan zrandmember zremrangebyrank zremrangebyscore zremrangebylex',
-      ],
-      [
-        'Torc has no streams',
-        'xadd xread xreadgroup xrange xrevrange xlen xdel xtrim xack xgroup xinfo xpending xclaim xautoclaim xsetid',
-      ],
-      ['Torc keeps strings only, and has no HyperLogLog', 'pfadd pfcount pfmerge pfdebug pfselftest'],
-      [
-        'Torc has no geo index',
-        'geoadd geopos geodist geohash geosearch geosearchstore georadius georadius_ro georadiusbymember georadiusbymember_ro',
-      ],
-      ['Torc keeps strings only: sort in the client', 'sort sort_ro'],
       [
         'to copy a key, read it with GET and PTTL, then write it with SET and PX',
         'dump restore restore-asking migrate',

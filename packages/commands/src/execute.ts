@@ -4,8 +4,8 @@
  *
  * 1. A command runs within one event-loop turn and writes exactly one reply. If it throws an expected exception, an
  *    error replaces that reply.
- * 2. A multi-key command buffers its writes in a write set, so it changes all of its keys or none. A single-key command
- *    needs no buffer, because it does all its reads first and writes only once.
+ * 2. A multi-key command buffers its writes in a write set, so it changes all of its keys or none. So does a command
+ *    that changes a collection. A command on one string needs no buffer, because it reads first and writes only once.
  * 3. If a command needs a disk read, it is abandoned without side effects. Its keys are loaded asynchronously, and it
  *    runs again. The second attempt uses blocking reads for any data that is still not in memory.
  * 4. The messages and keyspace events of a command share the fate of its writes (`pubsub/outbox.ts`).
@@ -103,7 +103,8 @@ function run(call: Call, command: Command): void {
   try {
     if (command.writes) call.keyspace.prepare();
     if (!command.isSimple) noteMultiSlotUse(call, command);
-    if (command.isSimple || command.runsQueue === true || !hasSeveralKeys(command, call.args)) command.run(call);
+    if (command.opensCollections === true && command.writes) runInWriteSet(call, command);
+    else if (command.isSimple || command.runsQueue === true || !hasSeveralKeys(command, call.args)) command.run(call);
     else runOnSeveralKeys(call, command);
   } catch (error) {
     call.session.outbox.truncate(savepoint);
@@ -113,6 +114,12 @@ function run(call: Call, command: Command): void {
 
 function sendEvents({ node, session, waitBatch }: Call): void {
   session.outbox.sendEvents(node.broker, waitBatch);
+}
+
+/** Runs a command that changes collections. One that only removes elements is admitted on a full disk, like DEL. */
+function runInWriteSet(call: Call, command: Command): void {
+  if (command.needsRoom) call.node.engine.admit(false);
+  runOnSeveralKeys(call, command);
 }
 
 /**

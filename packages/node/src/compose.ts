@@ -9,7 +9,8 @@ import type { NodeListener, NodeParts } from './node-parts.ts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from './options.ts';
 import { assert } from '@torc/base/assert';
 import { DiskError, Refusal } from '@torc/base/errors';
-import { FIRST_SYSTEM_BUCKET } from '@torc/storage/key';
+import { DEFAULT_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
+import { FIRST_PAGE_BUCKET } from '@torc/storage/key';
 import type { ForgetRule } from '@torc/storage/compaction/forget-rule';
 import { isCheckpoint } from '@torc/storage/care/checkpoint';
 import { Engine } from '@torc/storage/engine';
@@ -144,7 +145,7 @@ export async function composeParts(
   role: Role,
 ): Promise<NodeParts> {
   for (const { name, db } of options.buckets) {
-    assert(Number.isInteger(db) && db >= 0 && db < FIRST_SYSTEM_BUCKET, `bucket ${name}: number must be 0 to 65279`);
+    assert(Number.isInteger(db) && db >= 0 && db < FIRST_PAGE_BUCKET, `bucket ${name}: number must be 0 to 16383`);
   }
   const dropsSiblings = ports.probe.planted('merge-drops-a-sibling');
   const keepFloor = ports.probe.planted('lineage-floor-not-raised');
@@ -179,9 +180,10 @@ export async function composeParts(
   // interval instead of extending one from an earlier boot. Some writes of earlier boots may have been lost, and an
   // extended interval would claim to include them.
   const lineageFloor = keepFloor ? 0 : stamps.last + 1;
-  const { limits, buckets } = options;
+  const { limits, buckets, treeSizes = DEFAULT_TREE_SIZES } = options;
+  const random = ports.random.fork('collections');
   const recordStore = new RecordStore(
-    { engine, stamps, clock, limits, buckets, dropsSiblings },
+    { engine, stamps, clock, limits, buckets, treeSizes, random, dropsSiblings },
     { actor, lineageFloor },
   );
   if (role.isAlone) engine.forgets(() => standaloneForgetRule(engine, clock, stamps));
@@ -193,9 +195,8 @@ export async function composeParts(
     throw new DiskError('full', '', 'cannot start because the disk is full: free some disk space');
   }
   const keyspace = new Keyspace(recordStore);
-  const identity = { actor, boot };
   const parts = { ports, clock, engine, pacer, recordStore, expirer, sweep, broker, stamps, holds };
-  return { ...parts, keyspace, identity, limits, buckets };
+  return { ...parts, keyspace, identity: { actor, boot }, limits, buckets };
 }
 
 function stampSource({ clock, probe }: NodePorts, engine: Engine, expiryClock: ExpiryClock): StampSource {

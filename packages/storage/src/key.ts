@@ -18,6 +18,22 @@ export const KEY_PREFIX_BYTES = 6;
  */
 export const FIRST_SYSTEM_BUCKET = 0xff00;
 
+/** The pages of the collections in database `db` are stored in the bucket `FIRST_PAGE_BUCKET + db`. */
+export const FIRST_PAGE_BUCKET = 0x4000;
+
+export function pageBucketOf(db: number): number {
+  return FIRST_PAGE_BUCKET + db;
+}
+
+export function isPageBucket(bucket: number): boolean {
+  return bucket >= FIRST_PAGE_BUCKET && bucket < 2 * FIRST_PAGE_BUCKET;
+}
+
+/** Returns the database to which the keys or pages of a bucket belong. */
+export function databaseOf(bucket: number): number {
+  return isPageBucket(bucket) ? bucket - FIRST_PAGE_BUCKET : bucket;
+}
+
 export class EngineKey {
   bucket = 0;
   position = 0;
@@ -37,6 +53,16 @@ export class EngineKey {
     this.position = positionOf(bytes, start, end);
     this.hash = -1;
     return this;
+  }
+
+  /** Points this object at the same bytes as `other`. */
+  copyFrom(other: EngineKey): void {
+    this.bucket = other.bucket;
+    this.position = other.position;
+    this.bytes = other.bytes;
+    this.start = other.start;
+    this.end = other.end;
+    this.hash = other.hash;
   }
 
   /** Points this object at an encoded engine key, which includes the prefix. */

@@ -126,6 +126,9 @@ export const PUBSUB = 'pubsub';
 /** Feature: the node runs forwarded Lua scripts, and accepts their long replies in replication messages. */
 export const SCRIPTS = 'scripts';
 
+/** Feature: the node stores hashes, lists, sets, sorted sets and streams, and runs their commands. */
+export const COLLECTIONS = 'collections';
+
 /** Feature: the node stores function libraries. Like `USERS`, it is not announced by an embedded node. */
 export const FUNCTIONS = 'functions';
 
@@ -142,7 +145,16 @@ export const USERS = 'users';
 const BASELINE = ['gossip', 'trees', 'moves', 'load', 'members', 'votes', 'tables', 'arcs'];
 
 /** The protocol features that a node announces to its peers in the handshake. */
-export const FEATURES: readonly string[] = [LEADERS, ...BASELINE, TIME, DATABASES, CONDITIONS, PUBSUB, SCRIPTS];
+export const FEATURES: readonly string[] = [
+  LEADERS,
+  ...BASELINE,
+  TIME,
+  DATABASES,
+  CONDITIONS,
+  PUBSUB,
+  SCRIPTS,
+  COLLECTIONS,
+];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {
   return a.features.includes(LEADERS) !== b.features.includes(LEADERS);

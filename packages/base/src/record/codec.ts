@@ -13,9 +13,12 @@ import { checkVector, covers, type VersionVector } from './version-vector.ts';
 import { INTERVAL_BYTES, MAX_INTERVALS, readIntervals, writeIntervals } from './vector-codec.ts';
 import { MAX_STAMP } from './dot.ts';
 import { compareSiblings, type Sibling, type TorcRecord } from './record.ts';
+import { PAGE, STRING, type ValueType } from './value-type.ts';
 import { cutBytes, cutCopy } from '../slab.ts';
 
 export const RECORD_VERSION = 1;
+/** The format version of a record in which at least one sibling is not a string. */
+export const TYPED_RECORD_VERSION = 2;
 export const WINNER_BYTES = 32;
 export const OTHER_BYTES = 28;
 export { INTERVAL_BYTES } from './vector-codec.ts';
@@ -23,7 +26,9 @@ export { INTERVAL_BYTES } from './vector-codec.ts';
 export const FLAG_TOMBSTONE = 1;
 export const FLAG_ID = 2;
 export const FLAG_FIRST_STAMP = 4;
-const KNOWN_FLAGS = 7;
+export const TYPE_SHIFT = 3;
+export const TYPE_FLAGS: number = 7 << TYPE_SHIFT;
+export const KNOWN_FLAGS: number = FLAG_TOMBSTONE | FLAG_ID | FLAG_FIRST_STAMP | TYPE_FLAGS;
 
 const MAX_SIBLINGS = 0xffff;
 export const MAX_ID_BYTES = 64;
@@ -56,7 +61,7 @@ export function encodeRecordInto(record: TorcRecord, into: Uint8Array, start: nu
   );
   assert(record.vector.length <= MAX_INTERVALS, 'a version vector must have at most 65535 intervals');
   const winner = record.siblings[0] as Sibling;
-  into[start] = RECORD_VERSION;
+  into[start] = versionOf(record.siblings);
   into[start + 1] = flagsOf(winner);
   writeU16(into, start + 2, record.siblings.length);
   writeU16(into, start + 4, record.vector.length);
@@ -72,11 +77,16 @@ export function encodeRecordInto(record: TorcRecord, into: Uint8Array, start: nu
   return at;
 }
 
+function versionOf(siblings: readonly Sibling[]): number {
+  return siblings.some(({ type = STRING }) => type !== STRING) ? TYPED_RECORD_VERSION : RECORD_VERSION;
+}
+
 function flagsOf(sibling: Sibling): number {
   return (
     (sibling.tombstone === true ? FLAG_TOMBSTONE : 0) |
     (sibling.id === undefined ? 0 : FLAG_ID) |
-    (sibling.firstStamp === undefined ? 0 : FLAG_FIRST_STAMP)
+    (sibling.firstStamp === undefined ? 0 : FLAG_FIRST_STAMP) |
+    ((sibling.type ?? STRING) << TYPE_SHIFT)
   );
 }
 
@@ -126,7 +136,7 @@ class RecordReader {
   record(): TorcRecord {
     const head = this.#take(WINNER_BYTES);
     const bytes = this.#bytes;
-    this.#require(bytes[head] === RECORD_VERSION, 'unknown record version');
+    this.#require(bytes[head] === RECORD_VERSION || bytes[head] === TYPED_RECORD_VERSION, 'unknown record version');
     this.#require(readU16(bytes, head + 6) === 0, 'reserved bytes are not zero in the record header');
     const siblingCount = readU16(bytes, head + 2);
     this.#require(siblingCount >= 1, 'no siblings');
@@ -137,6 +147,7 @@ class RecordReader {
       siblings.push(this.#sibling(readU32(bytes, other), other + 4));
     }
     this.#require(this.#at === this.#end, 'unexpected trailing bytes');
+    this.#require(bytes[head] === versionOf(siblings), 'the record version does not match the types of its values');
     this.#checkOrder(vector, siblings);
     return { vector, siblings };
   }
@@ -163,6 +174,8 @@ class RecordReader {
     const id = flags & FLAG_ID ? this.#id() : undefined;
     const tombstone = (flags & FLAG_TOMBSTONE) !== 0;
     this.#require(!tombstone || valueLength === 0, 'a tombstone has a value');
+    const type = flags >>> TYPE_SHIFT;
+    this.#require(type <= (tombstone ? STRING : PAGE), 'unknown flags');
     const valueAt = this.#take(valueLength);
     // Assign the fields one by one: this is a hot path, and a literal with conditional spreads is ten times slower.
     const sibling: Writable<Sibling> = { dot, value: cutCopy(bytes, valueAt, valueAt + valueLength) };
@@ -170,6 +183,7 @@ class RecordReader {
     if (tombstone) sibling.tombstone = true;
     if (id !== undefined) sibling.id = id;
     if (firstStamp !== undefined) sibling.firstStamp = firstStamp;
+    if (type !== STRING) sibling.type = type as ValueType;
     return sibling;
   }
 

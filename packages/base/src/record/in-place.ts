@@ -6,8 +6,8 @@
  * The record starts at offset `at` of the DataView `words`. A DataView reads a 32-bit word in one load, where a byte
  * array needs four. `in-place.prop.test.ts` checks the results against `single.ts`.
  */
-import { FLAG_TOMBSTONE, INTERVAL_BYTES, RECORD_VERSION, WINNER_BYTES } from './codec.ts';
-import { blindFlags, type BlindVersion } from './single.ts';
+import { FLAG_TOMBSTONE, INTERVAL_BYTES, WINNER_BYTES } from './codec.ts';
+import { blindFlags, type BlindVersion, recordVersionOf } from './single.ts';
 
 const TWO_32 = 4294967296;
 
@@ -61,7 +61,7 @@ export function rewriteBlindRecord(words: DataView, at: number, own: number, ver
   const high = (stamp / TWO_32) >>> 0;
   // Write the first four bytes of the record header: the format version, the flags, and a count of one version. The
   // next field, the number of version vector entries, does not change.
-  words.setUint32(at, RECORD_VERSION | (blindFlags(version) << 8) | (1 << 16), true);
+  words.setUint32(at, recordVersionOf(version.type) | (blindFlags(version) << 8) | (1 << 16), true);
   words.setUint32(at + 8, version.valueBytes, true);
   words.setUint32(at + 12, version.actor, true);
   words.setUint32(at + 16, low, true);

@@ -34,6 +34,7 @@ function preferSibling(a: Sibling, b: Sibling): Sibling {
     Number(a.tombstone ?? false) - Number(b.tombstone ?? false) ||
     (a.expiresAtMs ?? 0) - (b.expiresAtMs ?? 0) ||
     orderStamp(a) - orderStamp(b) ||
+    (a.type ?? 0) - (b.type ?? 0) ||
     compareBytes(a.value, 0, a.value.length, b.value, 0, b.value.length) ||
     compareBytes(a.id ?? NO_BYTES, 0, a.id?.length ?? 0, b.id ?? NO_BYTES, 0, b.id?.length ?? 0);
   return difference >= 0 ? a : b;

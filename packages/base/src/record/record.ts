@@ -6,11 +6,12 @@
  * 1. The vector covers the dot (writer id and timestamp) of every sibling. A covered dot that is not among the siblings
  *    was superseded.
  * 2. There is at least one sibling. Siblings have distinct dots and are sorted winner first (`compareSiblings`).
- * 3. A tombstone has an empty value.
+ * 3. A tombstone has an empty value and no type.
  */
 import { compareBytes } from '../bytes.ts';
 import type { VersionVector } from './version-vector.ts';
 import type { Dot } from './dot.ts';
+import type { ValueType } from './value-type.ts';
 
 export interface Sibling {
   readonly dot: Dot;
@@ -25,6 +26,8 @@ export interface Sibling {
    * timestamp in `dot`, which is assigned by the node that executes the write.
    */
   readonly firstStamp?: number;
+  /** Absent for a string and for a tombstone. */
+  readonly type?: ValueType;
   readonly value: Uint8Array;
 }
 

@@ -10,12 +10,17 @@ import {
   FLAG_ID,
   FLAG_TOMBSTONE,
   INTERVAL_BYTES,
+  KNOWN_FLAGS,
   MAX_ID_BYTES,
   RECORD_VERSION,
+  TYPE_FLAGS,
+  TYPE_SHIFT,
+  TYPED_RECORD_VERSION,
   WINNER_BYTES,
 } from './codec.ts';
 import { MAX_STAMP } from './dot.ts';
 import { PRUNE_ABOVE_ENTRIES } from './prune.ts';
+import { PAGE, STRING, type ValueType } from './value-type.ts';
 
 const FIRST_STAMP_BYTES = 8;
 
@@ -28,6 +33,15 @@ export function winnerIsLive(bytes: Uint8Array, at: number, wallMs: number): boo
 
 export function winnerIsTombstone(bytes: Uint8Array, at: number): boolean {
   return ((bytes[at + 1] as number) & FLAG_TOMBSTONE) !== 0;
+}
+
+export function winnerType(bytes: Uint8Array, at: number): ValueType {
+  return ((bytes[at + 1] as number) >>> TYPE_SHIFT) as ValueType;
+}
+
+/** The format version of a record whose only sibling has this type. */
+export function recordVersionOf(type: number): number {
+  return type === STRING ? RECORD_VERSION : TYPED_RECORD_VERSION;
 }
 
 export function siblingCount(bytes: Uint8Array, at: number): number {
@@ -58,7 +72,8 @@ export function winnerValueAt(bytes: Uint8Array, at: number): number {
 /** Copies a single-sibling record without its value, turning it into a tombstone. */
 export function writeExpiredRecord(into: Uint8Array, at: number, old: Uint8Array, oldAt: number): void {
   copyBytes(old, oldAt, winnerValueAt(old, oldAt), into, at);
-  into[at + 1] = (old[oldAt + 1] as number) | FLAG_TOMBSTONE;
+  into[at] = RECORD_VERSION;
+  into[at + 1] = ((old[oldAt + 1] as number) & ~TYPE_FLAGS) | FLAG_TOMBSTONE;
   writeU32(into, at + 8, 0);
   writeU53(into, at + 24, 0);
 }
@@ -105,11 +120,13 @@ export function blindIntervals(bytes: Uint8Array, at: number, actor: number, lin
  * `decodeRecord` to decode the bytes or to get an error.
  */
 export function isSingleRecord(bytes: Uint8Array, start: number, end: number): boolean {
-  if (end - start < WINNER_BYTES || bytes[start] !== RECORD_VERSION || readU16(bytes, start + 6) !== 0) return false;
+  if (end - start < WINNER_BYTES || readU16(bytes, start + 6) !== 0) return false;
   const flags = bytes[start + 1] as number;
-  if ((flags & ~(FLAG_TOMBSTONE | FLAG_ID | FLAG_FIRST_STAMP)) !== 0 || siblingCount(bytes, start) !== 1) return false;
+  if ((flags & ~KNOWN_FLAGS) !== 0 || siblingCount(bytes, start) !== 1) return false;
+  const type = flags >>> TYPE_SHIFT;
+  if (type > PAGE || bytes[start] !== recordVersionOf(type)) return false;
   const valueBytes = winnerValueBytes(bytes, start);
-  if ((flags & FLAG_TOMBSTONE) !== 0 && valueBytes !== 0) return false;
+  if ((flags & FLAG_TOMBSTONE) !== 0 && (valueBytes !== 0 || type !== STRING)) return false;
   if (!(winnerStamp(bytes, start) <= MAX_STAMP && winnerExpiresAtMs(bytes, start) <= MAX_STAMP)) return false;
   const vectorBytes = readU16(bytes, start + 4) * INTERVAL_BYTES;
   let at = start + WINNER_BYTES + vectorBytes;
@@ -184,9 +201,9 @@ export function blindRecordBytes(intervals: number, version: BlindVersion): numb
   return WINNER_BYTES + intervals * INTERVAL_BYTES + namesBytes(version) + version.valueBytes;
 }
 
-export function blindFlags({ tombstone, id, firstStamp }: BlindVersion): number {
+export function blindFlags({ tombstone, id, firstStamp, type }: BlindVersion): number {
   const named = id === undefined ? 0 : FLAG_ID;
-  return (tombstone ? FLAG_TOMBSTONE : 0) | named | (firstStamp === 0 ? 0 : FLAG_FIRST_STAMP);
+  return (tombstone ? FLAG_TOMBSTONE : 0) | named | (firstStamp === 0 ? 0 : FLAG_FIRST_STAMP) | (type << TYPE_SHIFT);
 }
 
 /**
@@ -229,6 +246,7 @@ export interface BlindVersion {
   /** The timestamp used instead of `stamp` for last-write-wins ordering (see `Sibling.firstStamp`), or 0 for none. */
   firstStamp: number;
   valueBytes: number;
+  type: ValueType;
 }
 
 /**
@@ -243,7 +261,7 @@ export function writeBlindRecord(
   oldAt: number,
   version: BlindVersion,
 ): number {
-  into[start] = RECORD_VERSION;
+  into[start] = recordVersionOf(version.type);
   into[start + 1] = blindFlags(version);
   writeU16(into, start + 2, 1);
   writeU16(into, start + 6, 0);

@@ -140,6 +140,7 @@ function blindWrite(
     id: version.id,
     firstStamp: version.firstStamp ?? 0,
     valueBytes: version.value.length,
+    type: 0 as const,
   };
   const into = new Uint8Array(blindRecordBytes(intervals, blind));
   const valueAt = writeBlindRecord(into, 0, oldBytes, oldAt, blind);

@@ -35,7 +35,17 @@ test('a blind write over a record makes the same bytes as the long way', () => {
         const stamp = 50;
         const tombstone = value.length === 0;
         const valueBytes = value.length;
-        const version = { actor, stamp, lineageFloor, tombstone, expiresAtMs: 0, id, firstStamp, valueBytes };
+        const version = {
+          actor,
+          stamp,
+          lineageFloor,
+          tombstone,
+          expiresAtMs: 0,
+          id,
+          firstStamp,
+          valueBytes,
+          type: 0 as const,
+        };
         const size = vectorEnd(words, 3) + namesBytes(version) + valueBytes;
         const valueAt = writeNames(place, rewriteBlindRecord(words, 3, own, version), version);
         place.set(value, valueAt);
@@ -61,7 +71,7 @@ test('the first record of a key has the same bytes as the long way, whatever sto
       const next = { value: new Uint8Array(0), expiresAtMs };
       const expected = encodeRecord(writeRecord(undefined, next, { actor, stamp }, { lineageFloor: 0 }));
       const place = new Uint8Array(100).fill(0xff);
-      const rest = { lineageFloor: 0, tombstone: false, id: undefined, firstStamp: 0, valueBytes: 0 };
+      const rest = { lineageFloor: 0, tombstone: false, id: undefined, firstStamp: 0, valueBytes: 0, type: 0 as const };
       const end = writeFirstRecord(new DataView(place.buffer), 3, { actor, stamp, expiresAtMs, ...rest });
       assert.deepEqual(place.slice(3, end), Uint8Array.from(expected));
     }),

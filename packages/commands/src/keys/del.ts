@@ -1,4 +1,5 @@
 /** DEL, UNLINK, EXISTS, TOUCH and TYPE. */
+import { TYPE_NAMES } from '@torc/base/record/value-type';
 import { lookUpKey, removeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import { ONE_REPLY, type Row } from '../table/row.ts';
@@ -68,7 +69,7 @@ const type: Row = {
   summary: 'Returns `string`, or `none` if the key does not exist.',
   syntax: 'key',
   run(call): void {
-    call.reply.status(lookUpKey(call, 1) ? 'string' : 'none');
+    call.reply.status(lookUpKey(call, 1) ? TYPE_NAMES[call.view.type] : 'none');
   },
 };
 

@@ -3,6 +3,7 @@
  * into complete commands by adding defaults and derived fields.
  */
 import { assert } from '@torc/base/assert';
+import { COLLECTIONS } from '@torc/base/ports/transport';
 import type { CommandServer } from '../call.ts';
 import type {
   AccessTraits,
@@ -67,12 +68,21 @@ const GROUP_CATEGORIES: Record<CommandGroup, readonly AclCategory[]> = {
   cluster: [],
   connection: ['connection'],
   generic: ['keyspace'],
+  geo: ['geo'],
+  hash: ['hash'],
+  hyperloglog: ['hyperloglog'],
+  list: ['list'],
   pubsub: [],
   scripting: ['scripting'],
   server: [],
+  set: ['set'],
+  'sorted-set': ['sortedset'],
+  stream: ['stream'],
   string: ['string'],
   transactions: ['transaction'],
 };
+
+const COLLECTION_GROUPS: readonly CommandGroup[] = ['geo', 'hash', 'list', 'set', 'sorted-set', 'stream'];
 
 /**
  * Builds commands from their declarations, with `group` as the default group. A command that needs a particular
@@ -106,7 +116,9 @@ function container(row: Container, group: CommandGroup): Command {
 
 /** Sets every field in one order, so that all commands share one hidden class and property access stays fast. */
 function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]): Command {
-  const { name, writes = false, needsFeature, acrossSlots } = row;
+  const isCollectionGroup = COLLECTION_GROUPS.includes(group);
+  const { name, writes = false, acrossSlots, opensCollections = isCollectionGroup } = row;
+  const needsFeature = row.needsFeature ?? (isCollectionGroup ? COLLECTIONS : undefined);
   const { keySpecs, keys, flags, hasOneKey } = keysOf(row);
   const isBlind = traitOf(row.isBlind ?? false);
   const byDefault = writes ? isBlind : true;
@@ -140,7 +152,7 @@ function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]
     places: row.places,
     onRing: row.onRing,
     isBlind,
-    isHintable: traitOf(row.isHintable ?? byDefault),
+    isHintable: traitOf(row.isHintable ?? (opensCollections ? false : byDefault)),
     isSeparable: traitOf(row.isSeparable ?? byDefault),
     replyIfChanged: replyIfChangedOf(row, isBlind),
     needsFeature: typeof needsFeature === 'string' ? () => needsFeature : needsFeature,
@@ -156,6 +168,8 @@ function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]
     script: row.script,
     selects: row.selects,
     readsEngine: row.readsEngine,
+    opensCollections,
+    needsRoom: flags.includes('denyoom'),
     channels: row.channels,
     publishes: row.publishes,
     runsWhileSubscribed: row.runsWhileSubscribed,

@@ -1,5 +1,6 @@
 /** Modifies part of a value by editing a copy and writing it back. This is atomic, because commands are synchronous. */
 import { copyBytes } from '@torc/base/bytes';
+import { STRING } from '@torc/base/record/value-type';
 import type { Call } from '../call.ts';
 import { readKey, requireSizes, writeKey } from '../key-access.ts';
 
@@ -18,13 +19,13 @@ export function paddedCopy(call: Call, length: number): Uint8Array {
 }
 
 /**
- * Replaces the value of the key in argument 1, which the caller must just have read. The key keeps its expiry unless
- * `expiresAtMs` is given.
+ * Replaces the value of the key in argument 1, which the caller must just have read. The key keeps its type, and its
+ * expiry unless `expiresAtMs` is given.
  */
 export function rewrite(call: Call, value: Uint8Array, expiresAtMs?: number): void {
   const { next, view } = call;
   next.value(value, 0, value.length, expiresAtMs ?? (view.live ? view.expiresAtMs : 0));
-  next.fromStored(storedLength(call));
+  next.fromStored(storedLength(call)).typed(view.live ? view.type : STRING);
   writeKey(call, 1);
 }
 

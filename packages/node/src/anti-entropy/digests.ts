@@ -16,7 +16,7 @@ import type { NodeParts } from '../node-parts.ts';
 import { SLICE_MS } from '../pacing/pacer.ts';
 import type { WorkKind } from '../pacing/shares.ts';
 import { hullOf, isBelow } from '../store/ranges.ts';
-import { isAbsent } from '../store/record-putter.ts';
+import { isAbsent } from '../store/absent-record.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 
 /**

@@ -6,7 +6,7 @@ import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../node-parts.ts';
 import type { HintRecords } from '../replication/copies/hint-records.ts';
-import { NOBODY } from '../store/record-putter.ts';
+import { NOBODY } from '../store/absent-record.ts';
 import type { Gathered } from './gathered.ts';
 
 export interface NearbyParts {

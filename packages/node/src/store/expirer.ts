@@ -94,6 +94,6 @@ export class Expirer {
   }
 }
 
-function tombstoneOf({ expiresAtMs: _, ...version }: Sibling): Sibling {
+function tombstoneOf({ expiresAtMs: _, type: _type, ...version }: Sibling): Sibling {
   return { ...version, tombstone: true, value: NO_VALUE };
 }

@@ -188,6 +188,8 @@ const MAX_EXPIRED_KEYS = 4096;
 
 /** A write set that outlasts the commands that use it. */
 class HeldWrites extends WriteSet {
+  protected override readonly copiesPages = true;
+
   /** Called at the end of each command. The writes stay buffered. */
   override apply(): void {}
 

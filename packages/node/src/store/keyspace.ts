@@ -6,8 +6,12 @@
  * a write, that is the batch currently being filled. After a read, it is the batch given in the result's
  * `pendingBatch`.
  */
+import { assert } from '@torc/base/assert';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import type { TorcRecord } from '@torc/base/record/record';
+import { STRING } from '@torc/base/record/value-type';
+import type { Collection } from '@torc/collections/collection';
+import type { Shape } from '@torc/collections/shape';
 import { EngineKey } from '@torc/storage/key';
 import { FETCH_KEYS } from '@torc/storage/memtable/memtable';
 import type { RecordStore } from './record-store.ts';
@@ -32,7 +36,9 @@ export interface Change {
 type Reads = 'read' | 'stampOf' | 'record';
 type Writes = 'prepare' | 'requireSizes' | 'write' | 'writeSeen' | 'lastStamp';
 
-export interface Records extends Pick<RecordStore, Reads | Writes>, Partial<Pick<RecordStore, 'fetch' | 'forget'>> {
+export interface Records
+  extends Pick<RecordStore, Reads | Writes>,
+    Partial<Pick<RecordStore, 'fetch' | 'forget' | 'collection'>> {
   /** Whether these records may be out of date, so that a key that is absent here may have a value on other replicas. */
   readonly mayBeStale: boolean;
   writeSet(): PendingRecords;
@@ -43,6 +49,7 @@ export interface PendingRecords extends Records {
   readonly size: number;
   /** An upper bound on the size of the writes in the commit log, if they are destined for it. */
   readonly logBytes?: number;
+  newCollection?(key: EngineKey, shape: Shape): Collection;
   truncate(size: number): void;
   apply(): void;
 }
@@ -132,6 +139,24 @@ export class Keyspace {
   /** Reads the key's newest live value. `into` points into engine memory and is valid until the next call. */
   read(db: number, bytes: Uint8Array, start: number, end: number, into: ReadView): boolean {
     return this.#records.read(this.#aim(db, bytes, start, end), into);
+  }
+
+  /**
+   * Like `read`, and opens the value if it is a collection. The collection is valid until the command ends, and can be
+   * changed inside `atomically`. Only a leader or a whole replica can do this.
+   */
+  openCollection(db: number, bytes: Uint8Array, start: number, end: number, into: ReadView): Collection | undefined {
+    const records = this.#records;
+    const key = this.#aim(db, bytes, start, end);
+    if (!records.read(key, into) || into.type === STRING) return undefined;
+    assert(records.collection !== undefined, 'a command that reads collections must not be hintable');
+    return records.collection(key, into);
+  }
+
+  /** Returns an empty collection, whose first edit replaces the key's value. Call it inside `atomically`. */
+  newCollection(db: number, bytes: Uint8Array, start: number, end: number, shape: Shape): Collection {
+    assert(this.#writeSet?.newCollection !== undefined, 'a collection can only be created in a write set');
+    return this.#writeSet.newCollection(this.#aim(db, bytes, start, end), shape);
   }
 
   /** Returns a version number that changes with every write of the key, or 0 if it has no value or tombstone. */

@@ -1,34 +1,17 @@
 /**
  * Overwrites local records with those of another replica. Nothing is merged, even if the local record is newer.
  *
- * If the other replica does not have a key, the local record is replaced with a synthetic tombstone. This tombstone has
- * the lowest possible timestamp, so it never wins over a real write, and is always old enough to be purged.
+ * If the other replica does not have a key, the local record is replaced with the absent record.
  */
 import { copyWords, wordsOf } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
-import { encodeRecord } from '@torc/base/record/codec';
-import { winnerIsTombstone, winnerStamp } from '@torc/base/record/single';
+import { winnerIsTombstone } from '@torc/base/record/single';
 import { ADDS_VALUE } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import { type EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { FROM_ACTIVE, RecordView } from '@torc/storage/read/record-view';
+import { ABSENT, isAbsent } from './absent-record.ts';
 import { changeOf } from './record-store.ts';
-
-/**
- * The write id (node id and timestamp) of the synthetic tombstone that marks a key as absent. No real node has this
- * node id, and no real write has this timestamp.
- */
-export const NOBODY = { actor: 0, stamp: 1 } as const;
-
-const ABSENT: Uint8Array = encodeRecord({
-  vector: [{ actor: NOBODY.actor, since: NOBODY.stamp, upto: NOBODY.stamp }],
-  siblings: [{ dot: NOBODY, tombstone: true, value: new Uint8Array(0) }],
-}).slice();
-
-/** Whether the record is the synthetic tombstone that marks an absent key. */
-export function isAbsent(bytes: Uint8Array, start: number): boolean {
-  return winnerStamp(bytes, start) === NOBODY.stamp && winnerIsTombstone(bytes, start);
-}
 
 export class RecordPutter {
   readonly #engine: Engine;

@@ -5,8 +5,11 @@
  * vector. Their records are encoded directly into the memtable (`record/single.ts`). All other writes take a slower
  * path that decodes the record into objects (`record/write.ts`). Both paths produce the same bytes.
  */
+import { ByteRange } from '@torc/base/byte-range';
 import { copyBytes, equalBytes } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
+import type { Random } from '@torc/base/ports/random';
+import { STRING } from '@torc/base/record/value-type';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import { decodeRecord, encodedBytes, encodeRecord, encodeRecordInto } from '@torc/base/record/codec';
 import {
@@ -30,6 +33,7 @@ import {
   winnerIsTombstone,
   winnerOrderStamp,
   winnerStamp,
+  winnerType,
   winnerValueAt,
   winnerValueBytes,
   writeBlindRecord,
@@ -38,6 +42,9 @@ import {
 } from '@torc/base/record/single';
 import { highestKnown, orderStampFor, writeRecord } from '@torc/base/record/write';
 import { cutCopy } from '@torc/base/slab';
+import { Collection } from '@torc/collections/collection';
+import type { CollectionId, Identity } from '@torc/collections/pages/page-store';
+import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
 import type { Engine } from '@torc/storage/engine';
 import { ADDS_VALUE, ENTRY_HEADER_BYTES, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
 import { type EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
@@ -46,6 +53,8 @@ import { distinctVersions, liveSiblings } from '@torc/base/record/fate';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { NodeLimits } from '../options.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
+import { CollectionStore } from './collections/collection-store.ts';
+import { StoredPages } from './collections/stored-pages.ts';
 import { RunningCommand } from './running-command.ts';
 import { orderStampIn } from './order-stamp.ts';
 import type { StampSource } from '../time/stamp-source.ts';
@@ -70,6 +79,9 @@ export interface RecordStoreParts {
   readonly clock: ExpiryClock;
   readonly limits: NodeLimits;
   readonly buckets: readonly Bucket[];
+  readonly treeSizes: TreeSizes;
+  /** The source of the collections' hash seeds. */
+  readonly random: Random;
   /** Injects a bug, to test the simulator's checkers: a merge keeps at most two siblings. */
   readonly dropsSiblings?: boolean;
 }
@@ -96,6 +108,9 @@ export class RecordStore {
    */
   #hasRoom = false;
   readonly running: RunningCommand;
+  readonly pages: StoredPages;
+  readonly treeSizes: TreeSizes;
+  readonly #random: Random;
   readonly mayBeStale = false;
   /**
    * If set, called with the key of every write. A database swap uses it to track the keys written while it lists the
@@ -117,6 +132,9 @@ export class RecordStore {
     this.#identity = identity;
     this.#engine = parts.engine;
     this.running = new RunningCommand(parts.engine);
+    this.pages = new StoredPages(parts.engine, this.running, identity.actor);
+    this.treeSizes = parts.treeSizes;
+    this.#random = parts.random;
     this.#stamps = parts.stamps;
     this.#clock = parts.clock;
     this.#limits = parts.limits;
@@ -130,6 +148,7 @@ export class RecordStore {
       id: undefined,
       valueBytes: 0,
       firstStamp: 0,
+      type: STRING,
     };
   }
 
@@ -165,7 +184,36 @@ export class RecordStore {
     into.valueStart = winnerValueAt(bytes, start);
     into.valueEnd = into.valueStart + winnerValueBytes(bytes, start);
     into.expiresAtMs = expiresAtMs;
+    into.type = winnerType(bytes, start);
     return true;
+  }
+
+  /** Opens the collection whose head has just been read into `view`. It cannot be changed without a write set. */
+  collection(key: EngineKey, { bytes, words, valueStart, valueEnd, type, expiresAtMs }: ReadView): Collection {
+    const head =
+      words === undefined
+        ? this.pages.copy(bytes, valueStart, valueEnd)
+        : new ByteRange(bytes, words, valueStart, valueEnd);
+    return new Collection(new CollectionStore(this, undefined, { key, type, expiresAtMs, isNew: false }), head, false);
+  }
+
+  readPage(db: number, id: CollectionId, number: number): ByteRange | undefined {
+    return this.pages.read(db, id, number, false);
+  }
+
+  /** Throws a `Refusal` if the database cannot hold collections. */
+  requireCollections(db: number): void {
+    if (this.#siblingBuckets.has(db)) {
+      throw new Refusal('unsupported', 'this database keeps siblings, so it holds only strings: select another one');
+    }
+  }
+
+  /** Returns an identity that no collection has had. Reserving its timestamp may sync the commit log. */
+  newIdentity(position: number): Identity {
+    const seen = { highest: 0 };
+    this.#stamps.prepare(seen);
+    const [seed0, seed1] = [this.#random.uint32() | 0, this.#random.uint32() | 0];
+    return { position, actor: this.#identity.actor, stamp: this.#stamps.next(seen), seed0, seed1 };
   }
 
   /**
@@ -323,6 +371,9 @@ export class RecordStore {
     const { sentStamp } = this.running;
     version.firstStamp =
       sentStamp === 0 ? 0 : orderStampFor(sentStamp, version.stamp, winnerOrderStamp(this.#view.bytes, oldAt));
+    // A head always has this field, so that its layout does not depend on whether a command was forwarded.
+    if (next.type !== STRING && version.firstStamp === 0) version.firstStamp = version.stamp;
+    version.type = next.type;
     version.tombstone = next.tombstone;
     version.expiresAtMs = next.expiresAtMs;
     version.id = next.id;
@@ -397,10 +448,15 @@ export class RecordStore {
    */
   admit(key: EngineKey, next: NextVersion, pending: WriteTotals): WriteTotals {
     this.#admit(key, next);
+    return this.measure(key, (next.id?.length ?? 0) + next.valueEnd - next.valueStart, pending);
+  }
+
+  /** Like `admit`, for a value of `valueBytes`. It checks only the size limit of the whole command. */
+  measure(key: EngineKey, valueBytes: number, pending: WriteTotals): WriteTotals {
     const old = this.#view;
     const oldAt = this.#engine.readForWrite(key, old) ? old.start : -1;
     const headBytes = GROWTH_BYTES + (oldAt < 0 ? 0 : winnerValueAt(old.bytes, oldAt) - oldAt);
-    const recordBytes = headBytes + (next.id?.length ?? 0) + next.valueEnd - next.valueStart;
+    const recordBytes = headBytes + valueBytes;
     const logBytes = pending.logBytes + ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES + key.end - key.start + recordBytes;
     this.running.requireRoom(logBytes);
     return { logBytes, highest: Math.max(pending.highest, highestStampAt(old.bytes, oldAt)) };
@@ -424,6 +480,11 @@ export class RecordStore {
    */
   reserveStamps(seen: WriteTotals, count: number): void {
     this.#stamps.reserve(seen, count);
+  }
+
+  /** Issues one of the timestamps that `reserveStamps` has reserved. */
+  nextStamp(seen: WriteTotals): number {
+    return this.#stamps.next(seen);
   }
 
   #admit(key: EngineKey, next: NextVersion): void {

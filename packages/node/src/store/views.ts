@@ -1,5 +1,6 @@
 /** Reusable objects for read results and write arguments, so that the hot path allocates nothing per request. */
 import { copyBytes, copyWords, wordsOf } from '@torc/base/bytes';
+import { STRING, type ValueType } from '@torc/base/record/value-type';
 import type { NewVersion } from '@torc/base/record/write';
 
 const NO_BYTES = new Uint8Array(0);
@@ -26,16 +27,19 @@ export class ReadView {
   valueEnd = 0;
   /** The expiry time in ms since 1970. 0 means never. */
   expiresAtMs = 0;
+  /** The type of a live value. The value of a collection is its head. */
+  type: ValueType = STRING;
 
   /**
    * Fills this read result from `version`, a value that the caller already has in memory, instead of from the storage
    * engine. Pass `undefined` if the key is absent. Returns whether there is a value.
    */
-  show(version: Pick<NewVersion, 'expiresAtMs' | 'value'> | undefined, pendingBatch = 0): boolean {
+  show(version: Pick<NewVersion, 'expiresAtMs' | 'type' | 'value'> | undefined, pendingBatch = 0): boolean {
     this.pendingBatch = pendingBatch;
     this.live = version !== undefined;
     if (version === undefined) return false;
-    const { expiresAtMs = 0, value } = version;
+    const { expiresAtMs = 0, type = STRING, value } = version;
+    this.type = type;
     this.bytes = value;
     this.words = undefined;
     this.valueStart = 0;
@@ -53,6 +57,7 @@ export class NextVersion {
   /** The expiry time in ms since 1970. 0 means never. */
   expiresAtMs = 0;
   tombstone = false;
+  type: ValueType = STRING;
   /** The operation id, if the client sent one with the write. It is used to recognize retries of the same write. */
   id: Uint8Array | undefined;
   /**
@@ -69,6 +74,7 @@ export class NextVersion {
     this.valueEnd = end;
     this.expiresAtMs = expiresAtMs;
     this.tombstone = false;
+    this.type = STRING;
     this.id = undefined;
     this.storedBytes = 0;
     return this;
@@ -83,12 +89,19 @@ export class NextVersion {
     return this;
   }
 
+  /** Declares the type of the value, which is otherwise a string. */
+  typed(type: ValueType): this {
+    this.type = type;
+    return this;
+  }
+
   deletion(): this {
     this.bytes = NO_BYTES;
     this.valueStart = 0;
     this.valueEnd = 0;
     this.expiresAtMs = 0;
     this.tombstone = true;
+    this.type = STRING;
     this.id = undefined;
     return this;
   }
@@ -104,6 +117,7 @@ export class NextVersion {
       ...(this.tombstone ? { tombstone: true as const } : {}),
       ...(this.expiresAtMs === 0 ? {} : { expiresAtMs: this.expiresAtMs }),
       ...(this.id === undefined ? {} : { id: this.id }),
+      ...(this.type === STRING ? {} : { type: this.type }),
       ...(firstStamp === 0 ? {} : { firstStamp }),
     };
   }

@@ -9,13 +9,24 @@
  * 3. A write without a causal context normally gets its timestamp in `apply`, which encodes its record directly into
  *    the memtable. The record is built earlier only if a command asks for the write's id or version vector. Later
  *    writes of the same key then start from that record.
- * 4. A key that is written many times is stored once.
+ * 4. A key or page that is written many times is stored once.
+ * 5. Collections are changed through drafts, which leave the stored heads and pages untouched until `apply`.
  */
+import { ByteRange } from '@torc/base/byte-range';
 import { copyBytes, equalBytes, wordsOf } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { VersionVector } from '@torc/base/record/version-vector';
+import { Collection } from '@torc/collections/collection';
+import { Draft } from '@torc/collections/pages/draft';
+import { Journal } from '@torc/collections/pages/journal';
+import type { CollectionId, Identity } from '@torc/collections/pages/page-store';
+import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
+import type { Shape } from '@torc/collections/shape';
 import { EngineKey } from '@torc/storage/key';
+import { MAX_VALUE_BYTES } from '../options.ts';
+import { CollectionStore, type OpenedHead, type PageEditor, type PageReader } from './collections/collection-store.ts';
+import { PendingPages } from './collections/pending-pages.ts';
 import type { RecordStore } from './record-store.ts';
 import { NextVersion, type ReadView, type ValueCopier } from './views.ts';
 
@@ -24,7 +35,13 @@ import { NextVersion, type ReadView, type ValueCopier } from './views.ts';
  * a million writes. The fields inherited from `WriteTotals` are running totals over all of the transaction's writes up
  * to and including this one.
  */
-interface PendingWrite extends WriteTotals, Pick<NextVersion, 'expiresAtMs' | 'tombstone' | 'id' | 'storedBytes'> {
+interface PendingWrite
+  extends WriteTotals,
+    Pick<NextVersion, 'expiresAtMs' | 'tombstone' | 'id' | 'storedBytes' | 'type'> {
+  /** The write set's size just before this write was added. */
+  readonly savepoint: number;
+  /** The head of a collection that is being edited. It replaces the value in the shared buffer, which is then empty. */
+  readonly draft: Draft | undefined;
   readonly bucket: number;
   readonly position: number;
   readonly hash: number;
@@ -43,6 +60,8 @@ interface PendingWrite extends WriteTotals, Pick<NextVersion, 'expiresAtMs' | 't
   record: TorcRecord | undefined;
 }
 
+type Addition = Pick<PendingWrite, 'hash' | 'collision' | 'previous' | 'record' | 'draft'> & { totals: WriteTotals };
+
 export interface WriteTotals {
   /** An upper bound on the number of bytes that the writes add to the commit log. */
   readonly logBytes: number;
@@ -52,7 +71,15 @@ export interface WriteTotals {
 
 const NO_WRITES: WriteTotals = { logBytes: 0, highest: 0 };
 
+const NO_PAGES = [] as const;
+
 const SCRATCH_BYTES = 64 * 1024;
+
+/** The largest page: an element of the maximum size, with room for a field name. */
+const MAX_PAGE_BYTES: number = MAX_VALUE_BYTES + 1024 * 1024;
+
+/** Limits the memory of the pages that one command changes. A ring has a lower limit (`MAX_CHANGE_BYTES`). */
+const MAX_DRAFT_BYTES: number = 64 * 1024 * 1024;
 
 /** Up to this many pending writes, a linear search for a key is cheaper than building a hash index. */
 const MAX_SEARCHED = 32;
@@ -64,15 +91,21 @@ const MAX_SEARCHED = 32;
 export class Scratch {
   readonly bytes: Uint8Array;
   readonly words: DataView;
+  readonly journal: Journal;
 
-  constructor(sizeBytes: number = SCRATCH_BYTES) {
+  constructor(sizeBytes: number = SCRATCH_BYTES, journal: Journal = new Journal()) {
+    this.journal = journal;
     this.bytes = new Uint8Array(sizeBytes);
     this.words = wordsOf(this.bytes);
   }
 }
 
-export class WriteSet {
+export class WriteSet implements PageReader, PageEditor {
   readonly mayBeStale = false;
+  /** Whether heads and pages are copied when they are read, as is necessary if the set outlasts the turn. */
+  protected readonly copiesPages: boolean = false;
+  readonly #journal: Journal;
+  #pages: PendingPages | undefined;
   readonly #store: RecordStore;
   readonly #writes: PendingWrite[] = [];
   /**
@@ -89,6 +122,8 @@ export class WriteSet {
   constructor(store: RecordStore, scratch: Scratch, values: ValueCopier) {
     this.#values = values;
     this.#scratch = scratch;
+    this.#journal = scratch.journal;
+    this.#journal.clear();
     this.#store = store;
     this.#lineageFloor = store.lineageFloor;
   }
@@ -99,15 +134,15 @@ export class WriteSet {
   }
 
   /**
-   * The number of buffered writes. It can be used as a savepoint: passing it to `truncate` later discards all writes
-   * added since.
+   * A number that grows with every buffered change, and is 0 if there is none. It can be used as a savepoint: passing
+   * it to `truncate` later discards all changes made since.
    */
   get size(): number {
-    return this.#writes.length;
+    return this.#writes.length + (this.#pages?.all.length ?? 0) + this.#journal.end;
   }
 
   get logBytes(): number {
-    return this.#writes.at(-1)?.logBytes ?? 0;
+    return (this.#writes.at(-1)?.logBytes ?? 0) + (this.#pages?.logBytes ?? 0) + this.#journal.grownBytes;
   }
 
   get lastStamp(): number {
@@ -119,10 +154,101 @@ export class WriteSet {
   read(key: EngineKey, into: ReadView): boolean {
     const write = this.#find(key);
     if (write === undefined) return this.#store.read(key, into);
-    const { expiresAtMs, record, tombstone, valueEnd, valueStart } = write;
+    const { draft, expiresAtMs, record, tombstone, type } = write;
     if (record !== undefined) return into.show(this.#store.live(key.bucket, record)[0]);
     const isLive = !tombstone && !this.#store.hasExpired(expiresAtMs);
-    return into.show(isLive ? { value: this.#scratch.bytes.subarray(valueStart, valueEnd), expiresAtMs } : undefined);
+    into.live = isLive;
+    into.pendingBatch = 0;
+    if (!isLive) return false;
+    const content = draft?.content();
+    into.bytes = content?.bytes ?? this.#scratch.bytes;
+    into.words = content?.words;
+    into.valueStart = content?.start ?? write.valueStart;
+    into.valueEnd = content?.end ?? write.valueEnd;
+    into.expiresAtMs = expiresAtMs;
+    into.type = type;
+    return true;
+  }
+
+  /** Opens the collection whose head has just been read into `view`. */
+  collection(key: EngineKey, { bytes, words, valueStart, valueEnd, type, expiresAtMs }: ReadView): Collection {
+    const copies = words === undefined || this.copiesPages;
+    const head = copies
+      ? this.#store.pages.copy(bytes, valueStart, valueEnd)
+      : new ByteRange(bytes, words, valueStart, valueEnd);
+    return new Collection(new CollectionStore(this, this, { key, type, expiresAtMs, isNew: false }), head, false);
+  }
+
+  newCollection(key: EngineKey, { type, emptyHead }: Shape): Collection {
+    return new Collection(new CollectionStore(this, this, { key, type, expiresAtMs: 0, isNew: true }), emptyHead, true);
+  }
+
+  get treeSizes(): TreeSizes {
+    return this.#store.treeSizes;
+  }
+
+  readPage(db: number, id: CollectionId, number: number): ByteRange | undefined {
+    const pending = this.#pages?.find(id, number);
+    return pending === undefined ? this.#store.pages.read(db, id, number, this.copiesPages) : pending.draft?.content();
+  }
+
+  editPage(db: number, id: CollectionId, number: number, content: ByteRange): Draft {
+    const pending = this.#pages?.find(id, number)?.draft;
+    if (pending !== undefined) return this.#withinLimits(pending);
+    const draft = new Draft(this.#journal, content);
+    this.#addPage(db, id, number, draft, draft.sizeBytes);
+    return draft;
+  }
+
+  createPage(db: number, id: CollectionId, number: number, sizeBytes: number): ByteRange {
+    if (sizeBytes > MAX_PAGE_BYTES) {
+      throw new Refusal('value-too-long', `element too long (at most ${MAX_PAGE_BYTES} bytes); nothing was written`);
+    }
+    const content = this.#journal.allocate(sizeBytes);
+    this.#addPage(db, id, number, new Draft(this.#journal, content), -1);
+    return content;
+  }
+
+  freePage(db: number, id: CollectionId, number: number, sizeBytes: number): void {
+    this.#addPage(db, id, number, undefined, sizeBytes);
+  }
+
+  editHead({ key, type, expiresAtMs, isNew }: OpenedHead, content: ByteRange): Draft {
+    const store = this.#store;
+    const hash = store.hashOf(key);
+    const collision = this.#lastWith(hash);
+    const previous = this.#findFrom(collision, key);
+    if (previous?.draft !== undefined && !isNew) return this.#withinLimits(previous.draft);
+    if (isNew) {
+      store.requireCollections(key.bucket);
+      store.requireSizes(key.end - key.start, 0);
+    }
+    const draft = new Draft(this.#journal, content);
+    const totals = store.measure(key, draft.sizeBytes, this.#writes.at(-1) ?? NO_WRITES);
+    const next = this.#next.value(content.bytes, 0, 0, expiresAtMs).typed(type);
+    this.#add(key, next, { hash, collision, previous, record: undefined, draft, totals });
+    return draft;
+  }
+
+  newIdentity(position: number): Identity {
+    const identity = this.#store.newIdentity(position);
+    this.#requireNoRollback();
+    return identity;
+  }
+
+  #addPage(db: number, id: CollectionId, number: number, draft: Draft | undefined, storedBytes: number): void {
+    const savepoint = this.size;
+    (this.#pages ??= new PendingPages()).add(db, id, number, draft, storedBytes, savepoint);
+    this.#withinLimits(undefined);
+  }
+
+  /** Returns `result`, unless the buffered changes are too large. */
+  #withinLimits<T>(result: T): T {
+    const { logBytes } = this;
+    this.#store.running.requireRoom(logBytes);
+    if (logBytes + this.#journal.end <= MAX_DRAFT_BYTES) return result;
+    const text = `a command or transaction may change at most ${MAX_DRAFT_BYTES} bytes of collections; nothing was written`;
+    throw new Refusal('value-too-long', text);
   }
 
   stampOf(key: EngineKey): number {
@@ -143,14 +269,18 @@ export class WriteSet {
     let totals = this.#store.admit(key, next, this.#writes.at(-1) ?? NO_WRITES);
     const record = needsRecord ? this.#store.draft(this.record(key), next, context) : undefined;
     if (record !== undefined) totals = this.#store.admitRecord(record, next, totals);
+    this.#add(key, next, { hash, collision, previous, record, draft: undefined, totals });
+  }
+
+  #add(key: EngineKey, next: NextVersion, { hash, collision, previous, record, draft, totals }: Addition): void {
     const { bucket, position, start, end } = key;
-    const { expiresAtMs, id, storedBytes, tombstone } = next;
+    const { expiresAtMs, id, storedBytes, tombstone, type } = next;
     const keyStart = this.#writes.at(-1)?.valueEnd ?? 0;
     const valueStart = keyStart + end - start;
     const valueEnd = valueStart + next.valueEnd - next.valueStart;
     const { bytes, words } = this.#reserve(valueEnd);
     copyBytes(key.bytes, start, end, bytes, keyStart);
-    this.#values.copy(next, bytes, words, valueStart);
+    if (draft === undefined) this.#values.copy(next, bytes, words, valueStart);
     const { logBytes, highest } = totals;
     const write = {
       bucket,
@@ -163,6 +293,9 @@ export class WriteSet {
       tombstone,
       id,
       storedBytes,
+      type,
+      savepoint: this.size,
+      draft,
       previous,
       collision,
       isReplaced: false,
@@ -190,11 +323,26 @@ export class WriteSet {
 
   /** Drops the writes after a savepoint. */
   truncate(size: number): void {
-    for (const { collision, hash, previous } of this.#writes.splice(size).reverse()) {
+    const writes = this.#writes;
+    const kept = writes.findLastIndex(({ savepoint }) => savepoint < size) + 1;
+    for (const { collision, hash, previous } of writes.splice(kept).reverse()) {
       if (previous !== undefined) previous.isReplaced = false;
       if (collision === undefined) this.#latest?.delete(hash);
       else this.#latest?.set(hash, collision);
     }
+    this.#pages?.truncate(size);
+    const pages = this.#pages?.all ?? [];
+    const journal = this.#journal;
+    const journalEnd = size - writes.length - pages.length;
+    if (journalEnd < 0 || journalEnd >= journal.end) return;
+    // The journal also counts the growth of the drafts that have just been dropped, so count that of the others anew.
+    let grownBytes = 0;
+    for (const { draft } of [...writes, ...pages]) {
+      draft?.truncate(journalEnd);
+      grownBytes += draft === undefined ? 0 : draft.sizeBytes - draft.base.length;
+    }
+    journal.end = journalEnd;
+    journal.grownBytes = grownBytes;
   }
 
   /**
@@ -203,16 +351,16 @@ export class WriteSet {
    */
   apply(): void {
     const store = this.#store;
-    const last = this.#writes.at(-1);
-    if (last === undefined) return;
-    store.reserveStamps(last, this.#writes.length);
-    // Reserving timestamps may have synced the commit log. If the disk was full, that sync rolled back earlier writes,
-    // which this transaction may have read. Reject the transaction in that case. A rollback is detected through
-    // `lineageFloor`, which changes with every rollback.
-    if (store.lineageFloor !== this.#lineageFloor) {
-      throw new Refusal('disk-full', 'the disk is full: nothing was written');
-    }
+    if (this.size === 0) return;
+    const totals = this.#writes.at(-1) ?? NO_WRITES;
+    const pages = this.#pages?.all;
+    if (this.#journal.end > 0) store.running.requireRoom(this.logBytes);
+    store.reserveStamps(totals, this.#writes.length + 1);
+    this.#requireNoRollback();
     store.withRoom(() => {
+      // The heads get later timestamps than their pages, so the next change of a page gets a later one, too.
+      const pageStamp = pages === undefined ? 0 : store.nextStamp(totals);
+      for (const page of pages ?? NO_PAGES) if (!page.isReplaced) store.pages.write(page, pageStamp);
       for (const write of this.#writes) {
         if (write.isReplaced) continue;
         if (write.record === undefined) store.write(this.#keyOf(write), this.#versionOf(write));
@@ -221,6 +369,18 @@ export class WriteSet {
     });
     this.#writes.length = 0;
     this.#latest = undefined;
+    this.#pages = undefined;
+    this.#journal.clear();
+  }
+
+  /**
+   * Reserving timestamps may sync the commit log. If the disk was full, that sync has rolled back earlier writes, which
+   * this transaction may have read. `lineageFloor` changes with every rollback.
+   */
+  #requireNoRollback(): void {
+    if (this.#store.lineageFloor !== this.#lineageFloor) {
+      throw new Refusal('disk-full', 'the disk is full: nothing was written');
+    }
   }
 
   #find(key: EngineKey): PendingWrite | undefined {
@@ -237,7 +397,11 @@ export class WriteSet {
   }
 
   #recordOf(write: PendingWrite): TorcRecord {
-    return (write.record ??= this.#store.draft(this.#store.record(this.#keyOf(write)), this.#versionOf(write)));
+    if (write.record !== undefined) return write.record;
+    const record = this.#store.draft(this.#store.record(this.#keyOf(write)), this.#versionOf(write));
+    // A head can still change, so its record is not kept.
+    if (write.draft === undefined) write.record = record;
+    return record;
   }
 
   /**
@@ -255,9 +419,25 @@ export class WriteSet {
     return key;
   }
 
-  #versionOf({ expiresAtMs, id, storedBytes, tombstone, valueEnd, valueStart }: PendingWrite): NextVersion {
+  #versionOf({
+    draft,
+    expiresAtMs,
+    id,
+    storedBytes,
+    tombstone,
+    type,
+    valueEnd,
+    valueStart,
+  }: PendingWrite): NextVersion {
+    if (draft !== undefined) {
+      const { bytes, start, end } = draft.content();
+      return this.#next
+        .value(bytes, start, end, expiresAtMs)
+        .typed(type)
+        .fromStored(end - start);
+    }
     if (tombstone) this.#next.deletion();
-    else this.#next.value(this.#scratch.bytes, valueStart, valueEnd, expiresAtMs);
+    else this.#next.value(this.#scratch.bytes, valueStart, valueEnd, expiresAtMs).typed(type);
     return this.#next.fromStored(storedBytes).named(id);
   }
 
@@ -272,7 +452,7 @@ export class WriteSet {
   #reserve(sizeBytes: number): Scratch {
     const { bytes } = this.#scratch;
     if (sizeBytes <= bytes.length) return this.#scratch;
-    this.#scratch = new Scratch(Math.max(sizeBytes, 2 * bytes.length));
+    this.#scratch = new Scratch(Math.max(sizeBytes, 2 * bytes.length), this.#journal);
     this.#scratch.bytes.set(bytes);
     return this.#scratch;
   }

@@ -11,6 +11,7 @@ const CODES: Readonly<Record<RefusalCode, TorcErrorCode>> = {
   'memory-full': 'full',
   'bad-name': 'invalid',
   'bad-prefix': 'invalid',
+  unsupported: 'invalid',
   stopped: 'closed',
 };
 

@@ -5,7 +5,7 @@
 import { DamageError } from '@torc/base/errors';
 import { hash32 } from '@torc/base/hash';
 import { RecordWalk } from '../../store/record-walk.ts';
-import { isAbsent } from '../../store/record-putter.ts';
+import { isAbsent } from '../../store/absent-record.ts';
 import { bucketRange } from '../../store/ranges.ts';
 import type { Engine } from '@torc/storage/engine';
 import type { Cursor } from '@torc/storage/cursor';

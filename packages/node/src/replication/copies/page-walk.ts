@@ -10,7 +10,7 @@ import type { Engine } from '@torc/storage/engine';
 import { AT_END, NEEDS_DISK } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
 import { isBelow } from '../../store/ranges.ts';
-import { isAbsent } from '../../store/record-putter.ts';
+import { isAbsent } from '../../store/absent-record.ts';
 import { ChangeWriter } from './change-list.ts';
 import { RangeScan } from './record-scan.ts';
 

@@ -1,0 +1,18 @@
+/**
+ * The type of a version's value, as it is stored in bits 3 to 5 of the version's flags. The value of a collection is
+ * its head (`docs/internals/formats/collection.md`). A tombstone has no type, and counts as a string.
+ */
+export const STRING = 0;
+export const HASH = 1;
+export const LIST = 2;
+export const SET = 3;
+export const SORTED_SET = 4;
+export const STREAM = 5;
+/** A page of a collection. Pages are stored in buckets that clients cannot select. */
+export const PAGE = 6;
+
+export type CollectionType = typeof HASH | typeof LIST | typeof SET | typeof SORTED_SET | typeof STREAM;
+export type ValueType = typeof STRING | CollectionType | typeof PAGE;
+
+/** The names that TYPE returns, indexed by type. */
+export const TYPE_NAMES = ['string', 'hash', 'list', 'set', 'zset', 'stream', 'page'] as const;

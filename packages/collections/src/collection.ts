@@ -1,0 +1,157 @@
+/**
+ * A hash, list, set, sorted set or stream, opened for one command. It consists of some fixed-size fields and some
+ * trees, whose meaning its type defines.
+ *
+ * Every collection has one more tree than its type uses. This last tree lists the subtrees that `trim` has detached,
+ * until `freeDetached` has freed their pages. Its keys are empty, and each value is:
+ *
+ *     u8 index of the tree that the subtree came from | u8 level | u48 page | u32 number of entries
+ *
+ * A command must not have two objects for the same key while it changes one of them.
+ */
+import type { ByteRange } from '@torc/base/byte-range';
+import { cutRange } from '@torc/base/slab';
+import { BrokenCollection } from './pages/broken-collection.ts';
+import { FIELDS_AT, Head, readPageNumber, writePageNumber } from './pages/head.ts';
+import { OWNER_PAGE, type PageStore } from './pages/page-store.ts';
+import { EMPTY, Span } from './pages/span.ts';
+import { checkedPages } from './tree/check.ts';
+import type { Subtree } from './tree/cursor.ts';
+import { freeOverflows, keyOf } from './tree/entry.ts';
+import { Node } from './tree/node.ts';
+import { Root } from './tree/root.ts';
+import { Tree } from './tree/tree.ts';
+
+interface Detached extends Subtree {
+  readonly treeIndex: number;
+}
+
+const DETACHED_BYTES = 12;
+
+export class Collection {
+  readonly head: Head;
+  /** Whether the key had no value. It gets one only if the collection is edited. */
+  readonly isNew: boolean;
+  readonly #trees: Tree[] = [];
+
+  constructor(store: PageStore, head: ByteRange, isNew: boolean) {
+    this.head = new Head(store, head);
+    this.isNew = isNew;
+  }
+
+  get isChanged(): boolean {
+    return this.head.edits > 0;
+  }
+
+  tree(index: number): Tree {
+    const trees = this.#trees;
+    if (index >= this.head.treeCount) throw new BrokenCollection('a tree is missing');
+    while (trees.length <= index) {
+      trees.push(
+        new Tree(new Root(this.head, trees.length === 0 ? undefined : (trees[trees.length - 1] as Tree).root)),
+      );
+    }
+    return trees[index] as Tree;
+  }
+
+  /** Returns `length` bytes of the type's own fields. They are zero in a new collection. */
+  field(offset: number, length: number): Span {
+    const { bytes, words, start } = this.head.content();
+    return new Span(bytes, start + FIELDS_AT + offset, start + FIELDS_AT + offset + length, words);
+  }
+
+  /** Overwrites a part of the type's own fields. */
+  setField(offset: number, value: Span): void {
+    const { head } = this;
+    const at = head.splice(FIELDS_AT + offset, value.length, value.length);
+    value.copyTo(head.journal.bytes, head.journal.words, at);
+  }
+
+  /**
+   * Removes `count` entries of a tree, from rank `first` on, in O(log n). The pages of a large range are only detached.
+   * `onRemove` is called with the key of each entry that is removed at once, and must not edit this tree.
+   */
+  trim(treeIndex: number, first: number, count: number, onRemove?: (key: Span) => void): void {
+    const tree = this.tree(treeIndex);
+    const detaches = count > this.head.store.sizes.directRemovals;
+    const cursor = tree.cursor();
+    for (let left = count; left > 0; ) {
+      cursor.seekRank(first);
+      const subtree = detaches ? cursor.detach(left) : undefined;
+      if (subtree !== undefined) this.#pushDetached({ ...subtree, treeIndex });
+      else onRemove?.(cursor.key());
+      left -= subtree?.count ?? cursor.remove(onRemove === undefined ? left : 1);
+    }
+  }
+
+  get hasDetached(): boolean {
+    return this.#detachedTree().count > 0;
+  }
+
+  /**
+   * Frees one node of a detached subtree, with its overflow pages. If the node is a leaf, `onRemove` is called with
+   * each of its keys, and may edit the collection. Call this method only if `hasDetached` is true.
+   */
+  freeDetached(onRemove?: (treeIndex: number, key: Span) => void): void {
+    const stack = this.#detachedTree();
+    const cursor = stack.cursor();
+    cursor.seekRank(stack.count - 1);
+    const { treeIndex, level, page, count } = decodeDetached(cursor.value());
+    const node = new Node(stack.root).openPage(page, level, count);
+    cursor.remove();
+    for (let index = 0; index < node.slotCount; index += 1) {
+      if (level === 0) onRemove?.(treeIndex, keyOf(node, index, node.bodyAt(index)));
+      else this.#pushDetached({ treeIndex, level: level - 1, page: node.pageAt(index), count: node.countAt(index) });
+    }
+    if (level === 0) freeOverflows(node, 0, node.slotCount);
+    node.free();
+  }
+
+  /** Frees the owner page if all trees are empty, so that deleting the key leaves nothing for the collector. */
+  releaseIfEmpty(): void {
+    const { head } = this;
+    if (head.identity === undefined) return;
+    for (let index = 0; index < head.treeCount; index += 1) if (this.tree(index).count > 0) return;
+    head.freePage(OWNER_PAGE, 0);
+  }
+
+  /**
+   * Yields the number of every page except the owner page, including detached ones, and verifies the structure on the
+   * way. Throws a `BrokenCollection` at the first fault.
+   */
+  *pages(): Generator<number> {
+    for (let index = 0; index < this.head.treeCount; index += 1) {
+      yield* checkedPages(new Node(this.tree(index).root).openRoot());
+    }
+    const stack = this.#detachedTree();
+    const cursor = stack.cursor();
+    for (let isAtEntry = cursor.seekRank(0); isAtEntry; isAtEntry = cursor.next()) {
+      const { page, level, count } = decodeDetached(cursor.value());
+      yield* checkedPages(new Node(stack.root).openPage(page, level, count));
+    }
+  }
+
+  #detachedTree(): Tree {
+    return this.tree(this.head.treeCount - 1);
+  }
+
+  #pushDetached({ treeIndex, level, page, count }: Detached): void {
+    const { bytes, words, start, end } = cutRange(DETACHED_BYTES);
+    bytes[start] = treeIndex;
+    bytes[start + 1] = level;
+    writePageNumber(words, start + 2, page);
+    words.setUint32(start + 8, count, true);
+    const stack = this.#detachedTree();
+    stack.insertAt(stack.count, EMPTY, new Span(bytes, start, end, words));
+  }
+}
+
+function decodeDetached({ bytes, words, start, length }: Span): Detached {
+  if (length !== DETACHED_BYTES || words === undefined) throw new BrokenCollection('a detached subtree is invalid');
+  return {
+    treeIndex: bytes[start] as number,
+    level: bytes[start + 1] as number,
+    page: readPageNumber(words, start + 2),
+    count: words.getUint32(start + 8, true),
+  };
+}

@@ -1,0 +1,20 @@
+/** A reusable buffer for tree keys that consist of a fixed-size number, such as a hash or a score, and a name. */
+import { ByteRange } from '@torc/base/byte-range';
+import { Span } from './pages/span.ts';
+
+const KEPT_BYTES = 1024;
+
+export class KeyBuffer {
+  readonly #kept = ByteRange.of(new Uint8Array(KEPT_BYTES));
+
+  /**
+   * Returns a key that starts with `leadingBytes` for the caller to fill, followed by `name`. It starts at offset 0,
+   * has `words`, and is valid until the next call.
+   */
+  keyOf(leadingBytes: number, name: Span): Span {
+    const length = leadingBytes + name.end - name.start;
+    const { bytes, words } = length <= KEPT_BYTES ? this.#kept : ByteRange.of(new Uint8Array(length));
+    name.copyTo(bytes, words, leadingBytes);
+    return new Span(bytes, 0, length, words);
+  }
+}

@@ -1,0 +1,138 @@
+/**
+ * A pending change to a head or a page: its original bytes, and a list of splices. Each splice applies to the result of
+ * the previous one. Most pages are changed once and not read again, so the result is assembled only on demand.
+ *
+ * In the journal, a splice is the offset of the draft's next splice (i32, -1 for none), followed by the form that a
+ * patch uses:
+ *
+ *     u16 offset | u16 bytes removed | u16 bytes inserted | the inserted bytes
+ */
+import { assert } from '@torc/base/assert';
+import { ByteRange } from '@torc/base/byte-range';
+import { copyWords } from '@torc/base/bytes';
+import type { Journal } from './journal.ts';
+
+const NONE = -1;
+const LINK_BYTES = 4;
+const SPLICE_HEAD_BYTES = 6;
+const MAX_SPLICED_BYTES = 0xffff;
+
+/** Extra room in the buffer of an assembled page, so that it can grow without being moved. */
+const SPARE_BYTES = 512;
+
+export class Draft {
+  readonly journal: Journal;
+  /** The contents before the first splice. They must not change while the draft exists. */
+  readonly base: ByteRange;
+  /** The size after the last splice. */
+  sizeBytes: number;
+  /** The largest size before, between or after the splices. */
+  peakBytes: number;
+  /** The number of bytes that `writeSplices` writes. */
+  spliceBytes = 0;
+  #first = NONE;
+  #last = NONE;
+  /** The first splice that `#content` does not include yet. */
+  #unapplied = NONE;
+  #content: ByteRange;
+  /** The size of the buffer that `#content` starts, or 0 while `#content` is the read-only base. */
+  #capacityBytes = 0;
+
+  constructor(journal: Journal, base: ByteRange) {
+    this.journal = journal;
+    this.base = base;
+    this.#content = base;
+    this.sizeBytes = base.end - base.start;
+    this.peakBytes = this.sizeBytes;
+  }
+
+  /** Adds a splice. Returns the offset in the journal at which the caller must write the inserted bytes. */
+  splice(offset: number, removedBytes: number, insertedBytes: number): number {
+    assert(offset + removedBytes <= this.sizeBytes, 'a splice must lie within its page');
+    const { journal } = this;
+    const at = journal.reserve(LINK_BYTES + SPLICE_HEAD_BYTES + insertedBytes);
+    const { words } = journal;
+    words.setInt32(at, NONE, true);
+    words.setUint16(at + 4, offset, true);
+    words.setUint16(at + 6, removedBytes, true);
+    words.setUint16(at + 8, insertedBytes, true);
+    if (this.#last === NONE) this.#first = at;
+    else words.setInt32(this.#last, at, true);
+    this.#last = at;
+    if (this.#unapplied === NONE) this.#unapplied = at;
+    this.#count(removedBytes, insertedBytes);
+    journal.grownBytes += insertedBytes - removedBytes;
+    assert(this.peakBytes <= MAX_SPLICED_BYTES, 'a spliced page must be smaller than 64 KiB');
+    return at + LINK_BYTES + SPLICE_HEAD_BYTES;
+  }
+
+  /** Returns the current contents. They stay intact until `content` is called again after another splice. */
+  content(): ByteRange {
+    if (this.#unapplied !== NONE) this.#assemble();
+    return this.#content;
+  }
+
+  /** Writes the splices in the form of a patch, and returns the end offset. */
+  writeSplices(into: DataView, start: number): number {
+    const { words } = this.journal;
+    let to = start;
+    for (let at = this.#first; at !== NONE; at = words.getInt32(at, true)) {
+      const length = SPLICE_HEAD_BYTES + words.getUint16(at + 8, true);
+      copyWords(words, at + LINK_BYTES, at + LINK_BYTES + length, into, to);
+      to += length;
+    }
+    return to;
+  }
+
+  /** Drops the splices that lie at or after this offset in the journal. The caller updates the journal. */
+  truncate(journalEnd: number): void {
+    if (this.#last < journalEnd) return;
+    const { words } = this.journal;
+    this.sizeBytes = this.peakBytes = this.base.length;
+    this.spliceBytes = 0;
+    this.#last = NONE;
+    for (let at = this.#first; at < journalEnd; at = words.getInt32(at, true)) {
+      this.#count(words.getUint16(at + 6, true), words.getUint16(at + 8, true));
+      this.#last = at;
+    }
+    if (this.#last === NONE) this.#first = NONE;
+    else words.setInt32(this.#last, NONE, true);
+    this.#unapplied = this.#first;
+    this.#content = this.base;
+    this.#capacityBytes = 0;
+  }
+
+  #count(removedBytes: number, insertedBytes: number): void {
+    this.spliceBytes += SPLICE_HEAD_BYTES + insertedBytes;
+    this.sizeBytes += insertedBytes - removedBytes;
+    if (this.sizeBytes > this.peakBytes) this.peakBytes = this.sizeBytes;
+  }
+
+  #assemble(): void {
+    if (this.peakBytes > this.#capacityBytes) this.#moveToNewBuffer();
+    const splices = this.journal.words;
+    const { bytes, words, start } = this.#content;
+    let { end } = this.#content;
+    for (let at = this.#unapplied; at !== NONE; at = splices.getInt32(at, true)) {
+      const to = start + splices.getUint16(at + 4, true);
+      const removedBytes = splices.getUint16(at + 6, true);
+      const insertedBytes = splices.getUint16(at + 8, true);
+      if (removedBytes !== insertedBytes && to + removedBytes < end) {
+        bytes.copyWithin(to + insertedBytes, to + removedBytes, end);
+      }
+      const from = at + LINK_BYTES + SPLICE_HEAD_BYTES;
+      copyWords(splices, from, from + insertedBytes, words, to);
+      end += insertedBytes - removedBytes;
+    }
+    this.#unapplied = NONE;
+    if (end !== this.#content.end) this.#content = new ByteRange(bytes, words, start, end);
+  }
+
+  #moveToNewBuffer(): void {
+    const old = this.#content;
+    this.#capacityBytes = this.peakBytes + SPARE_BYTES;
+    const { bytes, words, start } = this.journal.allocate(this.#capacityBytes);
+    copyWords(old.words, old.start, old.end, words, start);
+    this.#content = new ByteRange(bytes, words, start, start + old.length);
+  }
+}

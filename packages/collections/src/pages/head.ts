@@ -1,0 +1,175 @@
+/**
+ * The head of a collection: the value of its key's own record. It also allocates the collection's pages.
+ *
+ *     u8 encoding (1) | u8 flags | u8 number of trees | u8 length of the fields
+ *     fields     defined by the collection's type
+ *     identity   only if the flag `PAGED` is set: u32 position | u32 actor | u53 stamp | u64 seed | u48 next page
+ *     trees      each: u32 number of entries | u16 length of the root | root node
+ */
+import { ByteRange } from '@torc/base/byte-range';
+import { readU53, writeU53 } from '@torc/base/bytes';
+import { halfSipHash13 } from '@torc/base/hash';
+import { BrokenCollection } from './broken-collection.ts';
+import type { Draft } from './draft.ts';
+import type { Journal } from './journal.ts';
+import { type Identity, OWNER_PAGE, type PageStore } from './page-store.ts';
+import type { Span } from './span.ts';
+
+const ENCODING = 1;
+const PAGED = 1;
+/** The collection's field map is ordered by hash values (`field-map.ts`). */
+const HASHED = 2;
+
+export const FIELDS_AT = 4;
+export const TREE_HEAD_BYTES = 6;
+const EMPTY_ROOT_BYTES = 4;
+const NEXT_PAGE_AT = 24;
+const PAGE_NUMBER_BYTES = 6;
+const IDENTITY_BYTES = NEXT_PAGE_AT + PAGE_NUMBER_BYTES;
+const TWO_32 = 4294967296;
+
+/** Returns the head of a collection whose trees are empty and whose fields are zero. */
+export function emptyHead(treeCount: number, fieldBytes: number): ByteRange {
+  const treeBytes = TREE_HEAD_BYTES + EMPTY_ROOT_BYTES;
+  const head = ByteRange.of(new Uint8Array(FIELDS_AT + fieldBytes + treeCount * treeBytes));
+  head.bytes.set([ENCODING, 0, treeCount, fieldBytes]);
+  for (let at = FIELDS_AT + fieldBytes; at < head.end; at += treeBytes) head.bytes[at + 4] = EMPTY_ROOT_BYTES;
+  return head;
+}
+
+export function readPageNumber(words: DataView, at: number): number {
+  const low = words.getUint32(at, true);
+  const high = words.getUint16(at + 4, true);
+  return high === 0 ? low : low + high * TWO_32;
+}
+
+export function writePageNumber(words: DataView, at: number, number: number): void {
+  words.setUint32(at, number >>> 0, true);
+  words.setUint16(at + 4, (number / TWO_32) | 0, true);
+}
+
+export class Head {
+  readonly store: PageStore;
+  readonly treeCount: number;
+  /** Undefined until the collection has had a page. */
+  identity: Identity | undefined;
+  /** The offset of the first tree. */
+  treesAt: number;
+  /** Counts the splices of the head. Offsets into its contents are outdated when this number changes. */
+  edits = 0;
+  readonly #identityAt: number;
+  readonly #opened: ByteRange;
+  #flags: number;
+  #nextPage = 0;
+  #draft: Draft | undefined;
+
+  constructor(store: PageStore, content: ByteRange) {
+    const { bytes, words, start, end } = content;
+    if (end - start < FIELDS_AT || bytes[start] !== ENCODING) throw new BrokenCollection('unknown encoding');
+    this.store = store;
+    this.#opened = content;
+    this.#flags = bytes[start + 1] as number;
+    this.treeCount = bytes[start + 2] as number;
+    this.#identityAt = FIELDS_AT + (bytes[start + 3] as number);
+    this.treesAt = this.#identityAt + ((this.#flags & PAGED) === 0 ? 0 : IDENTITY_BYTES);
+    if (start + this.treesAt > end) throw new BrokenCollection('the head is truncated');
+    if ((this.#flags & PAGED) === 0) return;
+    const at = start + this.#identityAt;
+    this.identity = {
+      position: words.getUint32(at, true),
+      actor: words.getUint32(at + 4, true),
+      stamp: readU53(bytes, at + 8),
+      seed0: words.getInt32(at + 16, true),
+      seed1: words.getInt32(at + 20, true),
+    };
+    this.#nextPage = readPageNumber(words, at + NEXT_PAGE_AT);
+  }
+
+  /** The contents with all changes so far. */
+  content(): ByteRange {
+    return this.#draft === undefined ? this.#opened : this.#draft.content();
+  }
+
+  /** The journal into which the bytes of a splice are written. Available after the first splice. */
+  get journal(): Journal {
+    return (this.#draft as Draft).journal;
+  }
+
+  /** See `Draft.splice`. */
+  splice(offset: number, removedBytes: number, insertedBytes: number): number {
+    this.edits += 1;
+    return (this.#draft ??= this.store.editHead(this.#opened)).splice(offset, removedBytes, insertedBytes);
+  }
+
+  get isHashed(): boolean {
+    return (this.#flags & HASHED) !== 0;
+  }
+
+  setHashed(): void {
+    this.#identified();
+    this.#setFlag(HASHED);
+  }
+
+  /** Hashes a field with the collection's secret seed, so that clients cannot construct collisions. */
+  hash({ bytes, start, end }: Span): number {
+    const { seed0, seed1 } = this.identity as Identity;
+    return halfSipHash13(bytes, start, end, seed0, seed1);
+  }
+
+  /** The number that the next page will get. Numbers are never reused. */
+  get nextPage(): number {
+    return this.#nextPage;
+  }
+
+  /** Adds a page, and returns its buffer, which the caller must fill. Its number is `nextPage - 1` afterwards. */
+  createPage(sizeBytes: number): ByteRange {
+    const page = this.store.create(this.#identified(), this.#nextPage, sizeBytes);
+    this.#nextPage += 1;
+    const at = this.splice(this.#identityAt + NEXT_PAGE_AT, PAGE_NUMBER_BYTES, PAGE_NUMBER_BYTES);
+    writePageNumber(this.journal.words, at, this.#nextPage);
+    return page;
+  }
+
+  readPage(number: number): ByteRange {
+    const page = this.identity === undefined ? undefined : this.store.read(this.identity, number);
+    if (page === undefined) throw new BrokenCollection(`page ${number} is missing`);
+    return page;
+  }
+
+  editPage(number: number, content: ByteRange): Draft {
+    return this.store.edit(this.identity as Identity, number, content);
+  }
+
+  freePage(number: number, sizeBytes: number): void {
+    this.store.free(this.identity as Identity, number, sizeBytes);
+  }
+
+  /** Replaces the identity of a paged collection, whose pages have been copied with their numbers. */
+  setIdentity(identity: Identity): void {
+    const at = this.splice(this.#identityAt, this.identity === undefined ? 0 : IDENTITY_BYTES, IDENTITY_BYTES);
+    const { bytes, words } = this.journal;
+    words.setUint32(at, identity.position, true);
+    words.setUint32(at + 4, identity.actor, true);
+    writeU53(bytes, at + 8, identity.stamp);
+    words.setInt32(at + 16, identity.seed0, true);
+    words.setInt32(at + 20, identity.seed1, true);
+    writePageNumber(words, at + NEXT_PAGE_AT, this.#nextPage);
+    this.identity = identity;
+  }
+
+  #identified(): Identity {
+    if (this.identity !== undefined) return this.identity;
+    this.#setFlag(PAGED);
+    const identity = this.store.identify();
+    this.#nextPage = OWNER_PAGE + 1;
+    this.setIdentity(identity);
+    this.treesAt += IDENTITY_BYTES;
+    return identity;
+  }
+
+  #setFlag(flag: number): void {
+    this.#flags |= flag;
+    const at = this.splice(1, 1, 1);
+    this.journal.bytes[at] = this.#flags;
+  }
+}

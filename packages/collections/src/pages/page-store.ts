@@ -1,0 +1,49 @@
+/** The port through which one collection reads and changes its head and its pages. */
+import type { ByteRange } from '@torc/base/byte-range';
+import type { Draft } from './draft.ts';
+import type { TreeSizes } from './tree-sizes.ts';
+
+/** Identifies a collection's pages. No two collections ever have the same actor and stamp. */
+export interface CollectionId {
+  /** The ring position of the key for which the first page was made. */
+  readonly position: number;
+  readonly actor: number;
+  readonly stamp: number;
+}
+
+/** The values that a collection gets together with its first page. */
+export interface Identity extends CollectionId {
+  /** The secret key of the hash function for fields, as two 32-bit words. */
+  readonly seed0: number;
+  readonly seed1: number;
+}
+
+/** The number of the page that names the collection's key. */
+export const OWNER_PAGE = 0;
+
+/** The first byte of a page. Lower values are the level of a tree node. */
+export const OVERFLOW_KIND = 0xfe;
+export const OWNER_KIND = 0xff;
+
+/**
+ * All changes are pending until the store's owner applies them together. Any method may throw, for example to ask for a
+ * disk read. The owner must then drop the changes, and the collection object must not be used again.
+ */
+export interface PageStore {
+  readonly sizes: TreeSizes;
+  /**
+   * Returns a page with its pending changes, or `undefined` if there is none. The bytes stay intact until the command
+   * ends, or until the page is read again after a further change.
+   */
+  read(id: CollectionId, number: number): ByteRange | undefined;
+  /** Returns the page's draft. If it has none yet, the new draft starts from `content`, the result of `read`. */
+  edit(id: CollectionId, number: number, content: ByteRange): Draft;
+  /** Adds a page, and returns its buffer, which the caller must fill at once. */
+  create(id: CollectionId, number: number, sizeBytes: number): ByteRange;
+  /** Deletes an existing page. `sizeBytes` is an estimate of its size. */
+  free(id: CollectionId, number: number, sizeBytes: number): void;
+  /** Like `edit`, for the head. */
+  editHead(content: ByteRange): Draft;
+  /** Chooses the collection's identity, and creates its owner page. */
+  identify(): Identity;
+}

@@ -1,0 +1,59 @@
+/** A range of bytes that somebody else owns: a command's argument, or a key or value inside a page. */
+import { compareBytes, copyBytes, copyWords, equalBytes } from '@torc/base/bytes';
+import { cutRange } from '@torc/base/slab';
+
+export class Span {
+  readonly bytes: Uint8Array;
+  readonly start: number;
+  readonly end: number;
+  /** A view of the same memory as `bytes`, if one is available. It makes copying faster. */
+  readonly words: DataView | undefined;
+
+  constructor(bytes: Uint8Array, start: number, end: number, words?: DataView) {
+    this.bytes = bytes;
+    this.start = start;
+    this.end = end;
+    this.words = words;
+  }
+
+  static of(bytes: Uint8Array): Span {
+    return new Span(bytes, 0, bytes.length);
+  }
+
+  get length(): number {
+    return this.end - this.start;
+  }
+
+  /** Returns a part of this span. The offsets are relative to its start. */
+  slice(from: number, to: number = this.end - this.start): Span {
+    return new Span(this.bytes, this.start + from, this.start + to, this.words);
+  }
+
+  view(): Uint8Array {
+    return this.bytes.subarray(this.start, this.end);
+  }
+
+  /** Returns a copy, which stays valid after the collection has changed. It should not outlive the request. */
+  copy(): Span {
+    const { bytes, words, start, end } = cutRange(this.end - this.start);
+    this.copyTo(bytes, words, start);
+    return new Span(bytes, start, end, words);
+  }
+
+  /** Copies the bytes to offset `at`, and returns the end offset. `words` must be a view of `into`. */
+  copyTo(into: Uint8Array, words: DataView, at: number): number {
+    if (this.words === undefined) copyBytes(this.bytes, this.start, this.end, into, at);
+    else copyWords(this.words, this.start, this.end, words, at);
+    return at + this.end - this.start;
+  }
+
+  equals(other: Span): boolean {
+    return equalBytes(this.bytes, this.start, this.end, other.bytes, other.start, other.end);
+  }
+
+  compare(other: Span): number {
+    return compareBytes(this.bytes, this.start, this.end, other.bytes, other.start, other.end);
+  }
+}
+
+export const EMPTY: Span = Span.of(new Uint8Array(0));

@@ -1,0 +1,227 @@
+/**
+ * A position in a tree: at an entry, or between two entries.
+ *
+ * An edit of a tree ends the position of all its cursors, including the one that made it. Edits of the collection's
+ * other trees do not. A span that a cursor returns points into a page, and is valid until the next edit anywhere in the
+ * collection has been made. It may be an argument of that edit. Use `Span.copy` to keep it for longer.
+ */
+import { assert } from '@torc/base/assert';
+import type { Span } from '../pages/span.ts';
+import { freeOverflows, keyOf, valueOf } from './entry.ts';
+import { insertEntry, replaceValue } from './insertion.ts';
+import { Node, prefixOf } from './node.ts';
+import { removeSlots } from './removal.ts';
+import type { Root } from './root.ts';
+import { scanLeaf, searchInner, searchLeaf, searchRank } from './search.ts';
+
+/** A subtree that no longer belongs to its tree, and whose pages have not been freed yet. */
+export interface Subtree {
+  readonly page: number;
+  readonly level: number;
+  readonly count: number;
+}
+
+export class Cursor {
+  readonly #root: Root;
+  /** The nodes from the root to the leaf, which is at `#depth`. */
+  readonly #path: Node[];
+  #depth = 0;
+  #leaf: Node;
+  /** The offset of the current entry's body, or -1 if it has not been computed. */
+  #bodyAt = -1;
+  #treeEdits = -1;
+  #headEdits = -1;
+
+  constructor(root: Root) {
+    this.#root = root;
+    this.#leaf = new Node(root);
+    this.#path = [this.#leaf];
+  }
+
+  /** Moves to the entry with this key. If there is none, returns false, and `insert` will put the key in its place. */
+  find(key: Span): boolean {
+    const prefix = prefixOf(key);
+    let node = this.#openRoot();
+    while (node.level > 0) {
+      searchInner(node, key, prefix);
+      node = this.#descend();
+    }
+    return searchLeaf(node, key, prefix);
+  }
+
+  /** Like `find`, for a tree that lies in the head and is not sorted. `insert` will append an absent key. */
+  findUnsorted(key: Span): boolean {
+    return scanLeaf(this.#openRoot(), key);
+  }
+
+  /** Moves to the first entry whose key is at least `key`. If there is none, moves to the end and returns false. */
+  seek(key: Span): boolean {
+    return this.find(key) || this.#leaf.index < this.#leaf.slotCount || this.#enterNextLeaf();
+  }
+
+  /** Moves to the entry with this rank, counted from 0. The tree's count stands for the end, and returns false. */
+  seekRank(rank: number): boolean {
+    assert(rank >= 0 && rank <= this.#root.count, 'a rank must lie within its tree');
+    let node = this.#openRoot();
+    let rest = rank;
+    while (node.level > 0) {
+      rest = searchRank(node, rest);
+      node = this.#descend();
+    }
+    node.index = rest;
+    return rest < node.slotCount;
+  }
+
+  /** Moves to the next entry. After the last one, moves to the end and returns false. */
+  next(): boolean {
+    const leaf = this.#current();
+    if (leaf.index < leaf.slotCount) {
+      if (this.#bodyAt >= 0) this.#bodyAt += leaf.bodyBytes(leaf.index);
+      leaf.index += 1;
+    }
+    return leaf.index < leaf.slotCount || this.#enterNextLeaf();
+  }
+
+  /** Moves to the entry before the position. If there is none, stays and returns false. */
+  previous(): boolean {
+    if (this.#current().index === 0 && !this.#enterPreviousLeaf()) return false;
+    const leaf = this.#leaf;
+    leaf.index -= 1;
+    if (this.#bodyAt >= 0) this.#bodyAt -= leaf.bodyBytes(leaf.index);
+    return true;
+  }
+
+  /** The number of entries before the position. */
+  rank(): number {
+    let rank = this.#current().index;
+    for (let at = 0; at < this.#depth; at += 1) {
+      const node = this.#path[at] as Node;
+      const { count, index, slotCount } = node;
+      rank += 2 * index <= slotCount ? node.countOf(0, index) : count - node.countOf(index, slotCount);
+    }
+    return rank;
+  }
+
+  key(): Span {
+    const leaf = this.#atEntry();
+    return keyOf(leaf, leaf.index, this.#bodyAt);
+  }
+
+  value(): Span {
+    const leaf = this.#atEntry();
+    return valueOf(leaf, leaf.index, this.#bodyAt);
+  }
+
+  /**
+   * Inserts an entry before the position. In a sorted tree the position must be the result of `find` for this key, or
+   * the end if the key is greater than all others.
+   */
+  insert(key: Span, value: Span): void {
+    this.#current();
+    insertEntry(this.#path, this.#depth, key, value);
+  }
+
+  replace(value: Span): void {
+    this.#atEntry();
+    replaceValue(this.#path, this.#depth, value);
+  }
+
+  /** Removes up to `maxCount` entries from the position on, as far as they lie in one leaf. Returns their number. */
+  remove(maxCount = 1): number {
+    const leaf = this.#atEntry();
+    const count = Math.min(maxCount, leaf.slotCount - leaf.index);
+    freeOverflows(leaf, leaf.index, leaf.index + count);
+    // A leaf at an end of the tree is usually being drained, as in a queue, so merging it would be wasted work.
+    removeSlots(this.#path, this.#depth, count, count === maxCount && !this.#isAtEdge(count));
+    return count;
+  }
+
+  /**
+   * Detaches the largest subtree that starts at the position and has at most `maxCount` entries. Returns `undefined`,
+   * and changes nothing, if there is none.
+   */
+  detach(maxCount: number): Subtree | undefined {
+    this.#atEntry();
+    const path = this.#path;
+    let top = this.#depth + 1;
+    while (top > 1 && (path[top - 1] as Node).index === 0 && (path[top - 1] as Node).count <= maxCount) top -= 1;
+    if (top > this.#depth) return undefined;
+    const { page, level, count } = path[top] as Node;
+    // A merge would refill the node with the next children to detach, and the caller would visit them all.
+    removeSlots(path, top - 1, 1, false);
+    return { page, level, count };
+  }
+
+  #openRoot(): Node {
+    this.#treeEdits = this.#root.edits;
+    this.#headEdits = this.#root.head.edits;
+    this.#depth = 0;
+    this.#bodyAt = -1;
+    return (this.#leaf = (this.#path[0] as Node).openRoot());
+  }
+
+  /** Extends the path by the child at the position of its last node. */
+  #descend(): Node {
+    const parent = this.#path[this.#depth] as Node;
+    this.#depth += 1;
+    if (this.#depth === this.#path.length) this.#path.push(new Node(this.#root));
+    return (this.#leaf = (this.#path[this.#depth] as Node).openChild(parent, parent.index));
+  }
+
+  #enterNextLeaf(): boolean {
+    let at = this.#depth - 1;
+    while (at >= 0 && (this.#path[at] as Node).index === (this.#path[at] as Node).slotCount - 1) at -= 1;
+    if (at < 0) return false;
+    (this.#path[at] as Node).index += 1;
+    this.#depth = at;
+    this.#bodyAt = -1;
+    do this.#descend().index = 0;
+    while (this.#leaf.level > 0);
+    return true;
+  }
+
+  /** Moves to the end of the previous leaf. */
+  #enterPreviousLeaf(): boolean {
+    let at = this.#depth - 1;
+    while (at >= 0 && (this.#path[at] as Node).index === 0) at -= 1;
+    if (at < 0) return false;
+    (this.#path[at] as Node).index -= 1;
+    this.#depth = at;
+    this.#bodyAt = -1;
+    for (let node = this.#descend(); ; node = this.#descend()) {
+      node.index = node.level === 0 ? node.slotCount : node.slotCount - 1;
+      if (node.level === 0) return true;
+    }
+  }
+
+  /** Whether the `count` entries from the position on are the first or the last of the tree. */
+  #isAtEdge(count: number): boolean {
+    let isFirst = this.#leaf.index === 0;
+    let isLast = this.#leaf.index + count === this.#leaf.slotCount;
+    for (let at = 0; at < this.#depth; at += 1) {
+      const { index, slotCount } = this.#path[at] as Node;
+      isFirst &&= index === 0;
+      isLast &&= index === slotCount - 1;
+    }
+    return isFirst || isLast;
+  }
+
+  /** Returns the leaf. An edit of another tree may have moved the root within the head, so it is opened again. */
+  #current(): Node {
+    const root = this.#root;
+    assert(this.#treeEdits === root.edits, 'a cursor must be positioned after each edit of its tree');
+    if (this.#headEdits !== root.head.edits) {
+      this.#headEdits = root.head.edits;
+      (this.#path[0] as Node).openRoot();
+      this.#bodyAt = -1;
+    }
+    return this.#leaf;
+  }
+
+  #atEntry(): Node {
+    const leaf = this.#current();
+    assert(leaf.index < leaf.slotCount, 'the cursor must be at an entry');
+    if (this.#bodyAt < 0) this.#bodyAt = leaf.bodyAt(leaf.index);
+    return leaf;
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * The entries of a leaf. A body is normally the key followed by the value. A large entry is stored in an overflow page
+ * instead, and leaves a stub:
+ *
+ *     stub           the first `STUB_KEY_BYTES` of the key | u48 overflow page | u32 length of the whole key
+ *     overflow page  u8 `OVERFLOW_KIND` | the whole key, if the stub does not hold it | value
+ */
+import { compareBytes } from '@torc/base/bytes';
+import { BrokenCollection } from '../pages/broken-collection.ts';
+import { type Head, readPageNumber, writePageNumber } from '../pages/head.ts';
+import { OVERFLOW_KIND } from '../pages/page-store.ts';
+import { Span } from '../pages/span.ts';
+import { IN_HEAD, LEAF_SLOT_BYTES, type Node, prefixOf } from './node.ts';
+
+/** The longest key that a stub holds, and the longest separator. */
+export const STUB_KEY_BYTES = 128;
+const STUB_TAIL_BYTES = 10;
+const OVERFLOWS = 0x8000;
+
+/** An entry in the form in which it is about to be written to a leaf. */
+export class NewEntry {
+  /** The two parts of the body. */
+  readonly key: Span;
+  readonly rest: Span;
+  readonly #flags: number;
+
+  /** Moves a large entry to a new overflow page. `replacedBytes` is the size of the entry that it replaces, if any. */
+  constructor(leaf: Node, key: Span, value: Span, replacedBytes: number) {
+    const { head } = leaf.root;
+    const isInline = fitsInline(leaf, key.length, value.length, replacedBytes);
+    this.key = isInline || key.length <= STUB_KEY_BYTES ? key : key.slice(0, STUB_KEY_BYTES);
+    this.rest = isInline ? value : writeOverflow(head, key, value);
+    this.#flags = isInline ? 0 : OVERFLOWS;
+  }
+
+  get bodyBytes(): number {
+    return this.key.length + this.rest.length;
+  }
+
+  writeSlot(words: DataView, at: number): void {
+    words.setUint32(at, prefixOf(this.key));
+    words.setUint16(at + 4, this.bodyBytes, true);
+    words.setUint16(at + 6, this.key.length | this.#flags, true);
+  }
+
+  writeBody(bytes: Uint8Array, words: DataView, at: number): void {
+    this.rest.copyTo(bytes, words, this.key.copyTo(bytes, words, at));
+  }
+}
+
+function fitsInline(leaf: Node, keyBytes: number, valueBytes: number, replacedBytes: number): boolean {
+  const { inlineBytes, rootBytes } = leaf.root.head.store.sizes;
+  const bodyBytes = keyBytes + valueBytes;
+  if (bodyBytes <= inlineBytes || bodyBytes <= Math.min(keyBytes, STUB_KEY_BYTES) + STUB_TAIL_BYTES) return true;
+  return leaf.page === IN_HEAD && leaf.sizeBytes - replacedBytes + LEAF_SLOT_BYTES + bodyBytes <= rootBytes;
+}
+
+/** Creates the overflow page, and returns the part of the stub that follows the key. */
+function writeOverflow(head: Head, key: Span, value: Span): Span {
+  const hasKey = key.length > STUB_KEY_BYTES;
+  const { bytes, words, start } = head.createPage(1 + (hasKey ? key.length : 0) + value.length);
+  bytes[start] = OVERFLOW_KIND;
+  value.copyTo(bytes, words, hasKey ? key.copyTo(bytes, words, start + 1) : start + 1);
+  const tail = head.journal.allocate(STUB_TAIL_BYTES);
+  writePageNumber(tail.words, tail.start, head.nextPage - 1);
+  tail.words.setUint32(tail.start + 6, key.length, true);
+  return new Span(tail.bytes, tail.start, tail.end, tail.words);
+}
+
+export function overflows(leaf: Node, index: number): boolean {
+  return (leaf.words.getUint16(leaf.slotAt(index) + 6, true) & OVERFLOWS) !== 0;
+}
+
+/** The number of key bytes in the entry's body. */
+export function storedKeyBytes(leaf: Node, index: number): number {
+  return leaf.words.getUint16(leaf.slotAt(index) + 6, true) & ~OVERFLOWS;
+}
+
+/** The key, or its beginning if the entry is a stub. Here and below, `bodyAt` is `leaf.bodyAt(index)`. */
+export function storedKey(leaf: Node, index: number, bodyAt: number): Span {
+  return leaf.span(bodyAt, bodyAt + storedKeyBytes(leaf, index));
+}
+
+export function keyOf(leaf: Node, index: number, bodyAt: number): Span {
+  const keyBytes = overflowKeyBytes(leaf, index, bodyAt);
+  return keyBytes === 0 ? storedKey(leaf, index, bodyAt) : readOverflow(leaf, index, bodyAt).slice(0, keyBytes);
+}
+
+export function valueOf(leaf: Node, index: number, bodyAt: number): Span {
+  if (overflows(leaf, index)) return readOverflow(leaf, index, bodyAt).slice(overflowKeyBytes(leaf, index, bodyAt));
+  return leaf.span(bodyAt + storedKeyBytes(leaf, index), bodyAt + leaf.bodyBytes(index));
+}
+
+/** Compares `key` with an entry's key. It reads the overflow page only if the stub does not decide. */
+export function compareWithEntry(key: Span, leaf: Node, index: number): number {
+  const bodyAt = leaf.bodyAt(index);
+  const keyEnd = bodyAt + storedKeyBytes(leaf, index);
+  if (overflowKeyBytes(leaf, index, bodyAt) === 0) {
+    return compareBytes(key.bytes, key.start, key.end, leaf.bytes, bodyAt, keyEnd);
+  }
+  const order = compareBytes(
+    key.bytes,
+    key.start,
+    Math.min(key.end, key.start + STUB_KEY_BYTES),
+    leaf.bytes,
+    bodyAt,
+    keyEnd,
+  );
+  return order === 0 ? key.compare(keyOf(leaf, index, bodyAt)) : order;
+}
+
+export function overflowPageOf(leaf: Node, index: number, bodyAt: number): number {
+  return readPageNumber(leaf.words, bodyAt + storedKeyBytes(leaf, index));
+}
+
+/** Frees the overflow pages of the entries in `[from, to)`. */
+export function freeOverflows(leaf: Node, from: number, to: number): void {
+  const { head } = leaf.root;
+  for (let index = from; index < to; index += 1) {
+    if (overflows(leaf, index)) {
+      head.freePage(overflowPageOf(leaf, index, leaf.bodyAt(index)), head.store.sizes.leafBytes);
+    }
+  }
+}
+
+/** The number of key bytes in the entry's overflow page, or 0 if the leaf holds the whole key. */
+function overflowKeyBytes(leaf: Node, index: number, bodyAt: number): number {
+  if (!overflows(leaf, index)) return 0;
+  const keyBytes = leaf.words.getUint32(bodyAt + storedKeyBytes(leaf, index) + 6, true);
+  return keyBytes > STUB_KEY_BYTES ? keyBytes : 0;
+}
+
+/** Returns the contents of the entry's overflow page, without the kind. */
+function readOverflow(leaf: Node, index: number, bodyAt: number): Span {
+  const page = overflowPageOf(leaf, index, bodyAt);
+  const { bytes, words, start, end } = leaf.root.head.readPage(page);
+  if (end - start <= overflowKeyBytes(leaf, index, bodyAt) || bytes[start] !== OVERFLOW_KIND) {
+    throw new BrokenCollection(`page ${page} is not an overflow page`);
+  }
+  return new Span(bytes, start + 1, end, words);
+}

@@ -1,0 +1,237 @@
+/**
+ * One node of a tree: the root in the head, or a page.
+ *
+ *     node        u8 level (0 for a leaf) | u8 0 | u16 number of slots | slots | bodies, in the order of the slots
+ *     leaf slot   prefix | u16 length of the body | u16 length of the key in the body, with the flag `OVERFLOWS`
+ *     inner slot  prefix | u16 length of the body | u48 page of the child | u32 number of entries below the child
+ *
+ * A leaf's body is a key and a value (`entry.ts`). An inner body is a separator, which is ignored in the first slot.
+ * The prefix repeats the first four bytes of the key or separator, padded with zeros, so most comparisons of a search
+ * read only slots. Slots hold lengths instead of offsets, so an insertion changes no other slot.
+ *
+ * An edit records splices, and leaves `bytes` as it was. Call `reload` before reading an edited node.
+ */
+import type { ByteRange } from '@torc/base/byte-range';
+import { NO_RANGE } from '@torc/base/byte-range';
+import { BrokenCollection } from '../pages/broken-collection.ts';
+import type { Draft } from '../pages/draft.ts';
+import { readPageNumber, writePageNumber } from '../pages/head.ts';
+import type { Journal } from '../pages/journal.ts';
+import { Span } from '../pages/span.ts';
+import type { Root } from './root.ts';
+
+/** The page number that stands for the root. */
+export const IN_HEAD = -1;
+export const NODE_HEAD_BYTES = 4;
+export const LEAF_SLOT_BYTES = 8;
+export const INNER_SLOT_BYTES = 16;
+
+/** A reference to a subtree, as an inner slot holds it. */
+export interface Child {
+  readonly separator: Span;
+  readonly page: number;
+  readonly count: number;
+}
+
+/** Returns the first four bytes of a key as a big-endian number, padded with zeros. */
+export function prefixOf({ bytes, start, end }: Span): number {
+  let prefix = 0;
+  for (let at = start; at < start + 4; at += 1) prefix = (prefix << 8) | (at < end ? (bytes[at] as number) : 0);
+  return prefix >>> 0;
+}
+
+export function writeNodeHead(words: DataView, at: number, level: number, slotCount: number): void {
+  words.setUint32(at, level | (slotCount << 16), true);
+}
+
+export function writeInnerSlot(words: DataView, at: number, { separator, page, count }: Child): void {
+  words.setUint32(at, prefixOf(separator));
+  words.setUint16(at + 4, separator.length, true);
+  writePageNumber(words, at + 6, page);
+  words.setUint32(at + 12, count, true);
+}
+
+export class Node {
+  readonly root: Root;
+  page: number = IN_HEAD;
+  bytes: Uint8Array = NO_RANGE.bytes;
+  words: DataView = NO_RANGE.words;
+  start = 0;
+  end = 0;
+  level = 0;
+  slotBytes = 0;
+  /** The number of slots and the size. Edits keep these two up to date. */
+  slotCount = 0;
+  sizeBytes = 0;
+  /** The number of entries below this node when it was opened. */
+  count = 0;
+  /** The slot that a cursor's path goes through. */
+  index = 0;
+  #content: ByteRange = NO_RANGE;
+  #draft: Draft | undefined;
+
+  constructor(root: Root) {
+    this.root = root;
+  }
+
+  openRoot(): this {
+    const { root } = this;
+    const content = root.head.content();
+    const start = content.start + root.nodeAt;
+    this.page = IN_HEAD;
+    this.count = root.count;
+    this.#show(content, start, start + root.sizeBytes);
+    return this;
+  }
+
+  openChild(parent: Node, index: number): this {
+    return this.openPage(parent.pageAt(index), parent.level - 1, parent.countAt(index));
+  }
+
+  /** Opens a page, and checks that it matches what its parent says of it. */
+  openPage(page: number, level: number, count: number): this {
+    const content = this.root.head.readPage(page);
+    this.page = page;
+    this.count = count;
+    this.#draft = undefined;
+    if (content.end - content.start < NODE_HEAD_BYTES) throw new BrokenCollection(`page ${page} is not a node`);
+    this.#show(content, content.start, content.end);
+    if (this.level !== level || (level === 0 && this.slotCount !== count)) {
+      throw new BrokenCollection(`page ${page} does not match its parent`);
+    }
+    return this;
+  }
+
+  /** Makes the edits so far visible. */
+  reload(): void {
+    if (this.page === IN_HEAD) this.openRoot();
+    else if (this.#draft !== undefined) {
+      const content = this.#draft.content();
+      this.#show(content, content.start, content.end);
+    }
+  }
+
+  #show(content: ByteRange, start: number, end: number): void {
+    const { words } = content;
+    const head = words.getInt32(start, true);
+    this.#content = content;
+    this.bytes = content.bytes;
+    this.words = words;
+    this.start = start;
+    this.end = end;
+    this.sizeBytes = end - start;
+    this.level = head & 0xff;
+    this.slotCount = head >>> 16;
+    this.slotBytes = (head & 0xff) === 0 ? LEAF_SLOT_BYTES : INNER_SLOT_BYTES;
+  }
+
+  slotAt(index: number): number {
+    return this.start + NODE_HEAD_BYTES + index * this.slotBytes;
+  }
+
+  bodyBytes(index: number): number {
+    return this.words.getUint16(this.slotAt(index) + 4, true);
+  }
+
+  /** Returns the offset of a slot's body, by adding up lengths from the nearer end. `index` may be `slotCount`. */
+  bodyAt(index: number): number {
+    const { words, slotBytes, slotCount } = this;
+    const slot = this.slotAt(index);
+    const slotsEnd = this.slotAt(slotCount);
+    let sum = 0;
+    if (2 * index <= slotCount) {
+      for (let at = this.slotAt(0); at < slot; at += slotBytes) sum += words.getUint16(at + 4, true);
+      return slotsEnd + sum;
+    }
+    for (let at = slot; at < slotsEnd; at += slotBytes) sum += words.getUint16(at + 4, true);
+    return this.end - sum;
+  }
+
+  span(start: number, end: number): Span {
+    return new Span(this.bytes, start, end, this.words);
+  }
+
+  separatorAt(index: number): Span {
+    const at = this.bodyAt(index);
+    return this.span(at, at + this.bodyBytes(index));
+  }
+
+  pageAt(index: number): number {
+    return readPageNumber(this.words, this.slotAt(index) + 6);
+  }
+
+  countAt(index: number): number {
+    return this.words.getUint32(this.slotAt(index) + 12, true);
+  }
+
+  /** The number of entries below the slots in `[from, to)`. */
+  countOf(from: number, to: number): number {
+    if (this.level === 0) return to - from;
+    const { words } = this;
+    let sum = 0;
+    for (let at = this.slotAt(from), end = this.slotAt(to); at < end; at += INNER_SLOT_BYTES) {
+      sum += words.getUint32(at + 12, true);
+    }
+    return sum;
+  }
+
+  /** The journal into which the bytes of a splice are written. Available after the first splice. */
+  get journal(): Journal {
+    return this.page === IN_HEAD ? this.root.head.journal : (this.#draft as Draft).journal;
+  }
+
+  /**
+   * Like `Draft.splice`, for the position `at` in `bytes`. An edit with several splices makes the last one first, so
+   * that the positions of the others stay valid.
+   */
+  splice(at: number, removedBytes: number, insertedBytes: number): number {
+    const { root } = this;
+    this.sizeBytes += insertedBytes - removedBytes;
+    if (this.page !== IN_HEAD) {
+      this.#draft ??= root.head.editPage(this.page, this.#content);
+      return this.#draft.splice(at - this.start, removedBytes, insertedBytes);
+    }
+    root.sizeBytes = this.sizeBytes;
+    return root.head.splice(root.nodeAt + at - this.start, removedBytes, insertedBytes);
+  }
+
+  /** Inserts a copy of `span` at the position `at`. */
+  insertSpan(at: number, span: Span): void {
+    if (span.end === span.start) return;
+    const to = this.splice(at, 0, span.end - span.start);
+    const { bytes, words } = this.journal;
+    span.copyTo(bytes, words, to);
+  }
+
+  setSlotCount(slotCount: number): void {
+    const at = this.splice(this.start + 2, 2, 2);
+    this.journal.words.setUint16(at, slotCount, true);
+    this.slotCount = slotCount;
+  }
+
+  /** Sets the number of entries below a child. It may follow another edit that has not moved the slot. */
+  setCount(index: number, count: number): void {
+    const at = this.splice(this.slotAt(index) + 12, 4, 4);
+    this.journal.words.setUint32(at, count, true);
+  }
+
+  insertChild(index: number, child: Child): void {
+    this.insertSpan(this.bodyAt(index), child.separator);
+    const at = this.splice(this.slotAt(index), 0, INNER_SLOT_BYTES);
+    writeInnerSlot(this.journal.words, at, child);
+    this.setSlotCount(this.slotCount + 1);
+  }
+
+  /** Removes the slots in `[from, to)` and their bodies. */
+  removeSlots(from: number, to: number): void {
+    const bodyAt = this.bodyAt(from);
+    const bodyBytes = to === from + 1 ? this.bodyBytes(from) : this.bodyAt(to) - bodyAt;
+    if (bodyBytes > 0) this.splice(bodyAt, bodyBytes, 0);
+    this.splice(this.slotAt(from), (to - from) * this.slotBytes, 0);
+    this.setSlotCount(this.slotCount - (to - from));
+  }
+
+  free(): void {
+    this.root.head.freePage(this.page, this.end - this.start);
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * Searches within one node, by key or by rank. Each search leaves its result in `node.index`.
+ *
+ * A separator is greater than all keys to its left, and not greater than any key to its right. The exception is a
+ * separator of `STUB_KEY_BYTES`, which may have been cut off: keys that begin with it may lie on both sides.
+ */
+import { compareBytes, equalBytes } from '@torc/base/bytes';
+import { BrokenCollection } from '../pages/broken-collection.ts';
+import type { Span } from '../pages/span.ts';
+import { compareWithEntry, STUB_KEY_BYTES } from './entry.ts';
+import { INNER_SLOT_BYTES, LEAF_SLOT_BYTES, Node } from './node.ts';
+
+/** Finds the first entry whose key is at least `key`, and returns whether it is equal. `prefix` is that of `key`. */
+export function searchLeaf(leaf: Node, key: Span, prefix: number): boolean {
+  const { words } = leaf;
+  const slots = leaf.slotAt(0);
+  let low = 0;
+  let high = leaf.slotCount;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const other = words.getUint32(slots + middle * LEAF_SLOT_BYTES);
+    const order = prefix === other ? compareWithEntry(key, leaf, middle) : prefix < other ? -1 : 1;
+    if (order === 0) {
+      leaf.index = middle;
+      return true;
+    }
+    if (order < 0) high = middle;
+    else low = middle + 1;
+  }
+  leaf.index = low;
+  return false;
+}
+
+/** Finds a key in a leaf that is not sorted and has no stubs. If it is absent, the index is the end of the leaf. */
+export function scanLeaf(leaf: Node, key: Span): boolean {
+  const { bytes, words, slotCount } = leaf;
+  const keyBytes = key.end - key.start;
+  // Fields often differ only at their end, so compare the last byte first.
+  const lastByte = key.bytes[key.end - 1];
+  let bodyAt = leaf.slotAt(slotCount);
+  for (let index = 0, at = leaf.slotAt(0); index < slotCount; index += 1, at += LEAF_SLOT_BYTES) {
+    const lengths = words.getInt32(at + 4, true);
+    if (
+      lengths >>> 16 === keyBytes &&
+      (keyBytes === 0 || bytes[bodyAt + keyBytes - 1] === lastByte) &&
+      equalBytes(key.bytes, key.start, key.end, bytes, bodyAt, bodyAt + keyBytes)
+    ) {
+      leaf.index = index;
+      return true;
+    }
+    bodyAt += lengths & 0xffff;
+  }
+  leaf.index = slotCount;
+  return false;
+}
+
+/** Finds the child in which `key` belongs. */
+export function searchInner(node: Node, key: Span, prefix: number): void {
+  const { words } = node;
+  const slots = node.slotAt(0);
+  let low = 1;
+  let high = node.slotCount;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const other = words.getUint32(slots + middle * INNER_SLOT_BYTES);
+    if (prefix === other ? isBeforeChild(key, node, middle) : prefix < other) high = middle;
+    else low = middle + 1;
+  }
+  node.index = low - 1;
+}
+
+function isBeforeChild(key: Span, node: Node, index: number): boolean {
+  const at = node.bodyAt(index);
+  const length = node.bodyBytes(index);
+  const order = compareBytes(key.bytes, key.start, Math.min(key.end, key.start + length), node.bytes, at, at + length);
+  if (order !== 0 || length < STUB_KEY_BYTES) return order < 0;
+  const first = new Node(node.root).openChild(node, index);
+  while (first.level > 0) first.openChild(first, 0);
+  return compareWithEntry(key, first, 0) < 0;
+}
+
+/**
+ * Finds the child that holds the entry with this rank, and returns the entry's rank within that child. A rank equal to
+ * the node's count stands for the end of the last child.
+ */
+export function searchRank(node: Node, rank: number): number {
+  const last = node.slotCount - 1;
+  if (2 * rank < node.count) {
+    for (let index = 0, rest = rank; index <= last; index += 1) {
+      const count = node.countAt(index);
+      node.index = index;
+      if (rest < count) return rest;
+      rest -= count;
+    }
+  } else {
+    for (let index = last, first = node.count; index >= 0; index -= 1) {
+      first -= node.countAt(index);
+      node.index = index;
+      if (rank >= first) return rank - first;
+    }
+  }
+  throw new BrokenCollection('a node has fewer entries than its parent says');
+}

@@ -1,0 +1,178 @@
+/** Compares trees and field maps with arrays and maps, over seeded random edits. */
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { latin1Bytes, latin1Text } from '@torc/base/bytes';
+import { SimRandom } from '@torc/sim/random';
+import type { Collection } from '../src/collection.ts';
+import { FieldMap } from '../src/field-map.ts';
+import { BrokenCollection } from '../src/pages/broken-collection.ts';
+import { EMPTY, Span } from '../src/pages/span.ts';
+import { DEFAULT_TREE_SIZES, TINY_TREE_SIZES, type TreeSizes } from '../src/pages/tree-sizes.ts';
+import type { Tree } from '../src/tree/tree.ts';
+import { MemoryStore } from './memory-store.ts';
+
+type Entry = readonly [key: string, value: string];
+
+const SEEDS = Number(process.env['TORC_TREE_SEEDS'] ?? 3);
+const span = (text: string): Span => Span.of(latin1Bytes(text));
+const text = ({ bytes, start, end }: Span): string => latin1Text(bytes, start, end);
+
+/** Short keys, keys that differ only in zero bytes, and keys that share more bytes than a separator holds. */
+function drawKey(random: SimRandom): string {
+  const stem = ['', '', 'field:', '\0\0\0', 'x'.repeat(126), 'y'.repeat(600)][random.below(6)] as string;
+  return stem + String(random.below(120)).slice(0, random.below(4)) + '\0'.repeat(random.below(2));
+}
+
+function drawValue(random: SimRandom): string {
+  return String(random.below(1000)).repeat([0, 1, 1, 1, 1, 10, 10, 250][random.below(8)] as number);
+}
+
+function entriesOf(tree: Tree): Entry[] {
+  const cursor = tree.cursor();
+  const forwards: Entry[] = [];
+  for (let more = cursor.seekRank(0); more; more = cursor.next())
+    forwards.push([text(cursor.key()), text(cursor.value())]);
+  const backwards: Entry[] = [];
+  while (cursor.previous()) backwards.push([text(cursor.key()), text(cursor.value())]);
+  assert.deepEqual(backwards.reverse(), forwards);
+  return forwards;
+}
+
+function editSorted(collection: Collection, model: Entry[], random: SimRandom, grows: boolean): void {
+  const tree = collection.tree(0);
+  const key = !grows && model.length > 0 ? (model[random.below(model.length)] as Entry)[0] : drawKey(random);
+  const rank = model.filter(([other]) => other < key).length;
+  const isPresent = model[rank]?.[0] === key;
+  const cursor = tree.cursor();
+  assert.equal(cursor.seek(span(key)), rank < model.length);
+  assert.deepEqual([cursor.rank(), tree.rankOf(span(key))], [rank, rank]);
+  // The cursor must survive an edit of the other tree.
+  collection.tree(1).insertAt(0, EMPTY, span('other'));
+  if (rank < model.length) assert.equal(text(cursor.key()), model[rank]?.[0]);
+  collection.tree(1).removeRange(0, 1);
+  if (random.below(4) < (grows ? 3 : 1)) {
+    const value = drawValue(random);
+    assert.equal(tree.put(span(key), span(value)), !isPresent);
+    model.splice(rank, isPresent ? 1 : 0, [key, value]);
+  } else {
+    assert.equal(tree.delete(span(key)), isPresent);
+    model.splice(rank, isPresent ? 1 : 0);
+  }
+}
+
+function editList(collection: Collection, model: Entry[], random: SimRandom, grows: boolean): void {
+  const tree = collection.tree(0);
+  const rank = [0, model.length, random.below(model.length + 1)][random.below(3)] as number;
+  const value = drawValue(random);
+  if (model.length === 0 || random.below(5) < (grows ? 4 : 1)) {
+    tree.insertAt(rank, EMPTY, span(value));
+    model.splice(rank, 0, ['', value]);
+    return;
+  }
+  const at = Math.min(rank, model.length - 1);
+  const cursor = tree.cursor();
+  cursor.seekRank(at);
+  assert.deepEqual([cursor.rank(), text(cursor.value())], [at, model[at]?.[1]]);
+  const replaces = random.below(4) === 0;
+  if (replaces) cursor.replace(span(value));
+  else cursor.remove();
+  model.splice(at, 1, ...(replaces ? [['', value] as const] : []));
+}
+
+function compareWithArray(sizes: TreeSizes, seed: number, edit: typeof editList): void {
+  const random = new SimRandom(seed);
+  const store = new MemoryStore({ ...sizes, directRemovals: 6 });
+  let model: Entry[] = [];
+  for (let step = 0; step < 400; step += 1) {
+    const next = [...model];
+    const collection = store.open();
+    for (let edits = 1 + random.below(5); edits > 0; edits -= 1) edit(collection, next, random, step % 200 < 120);
+    if (random.below(50) === 0) {
+      const first = random.below(next.length + 1);
+      const count = random.below(next.length - first + 1);
+      collection.trim(0, first, count);
+      next.splice(first, count);
+    }
+    if (collection.hasDetached && random.below(2) === 0) collection.freeDetached();
+    if (random.below(10) === 0) store.drop();
+    else model = next;
+    store.apply();
+    if (step % 20 !== 0) continue;
+    store.check();
+    assert.deepEqual(entriesOf(store.open().tree(0)), model, `seed ${seed}, step ${step}`);
+  }
+  store.run((collection) => {
+    collection.trim(0, 0, model.length);
+    while (collection.hasDetached) collection.freeDetached();
+    collection.setField(0, EMPTY);
+    collection.releaseIfEmpty();
+  });
+  assert.equal(store.pages.size, 0);
+}
+
+function compareWithMap(sizes: TreeSizes, seed: number): void {
+  const random = new SimRandom(seed);
+  const store = new MemoryStore(sizes);
+  const model = new Map<string, string>();
+  for (let step = 0; step < 500; step += 1) {
+    const [field, value] = step < 30 ? [`f${random.below(9)}`, `${step}`] : [drawKey(random), drawValue(random)];
+    store.run((collection) => {
+      const map = new FieldMap(collection.tree(0));
+      const found = map.get(span(field));
+      assert.equal(found && text(found), model.get(field));
+      if (random.below(3) === 0) return assert.equal(map.delete(span(field)), model.delete(field));
+      assert.equal(map.set(span(field), span(value)), !model.has(field));
+      model.set(field, value);
+    });
+    if (step % 25 !== 0) continue;
+    store.check();
+    const collection = store.open();
+    const map = new FieldMap(collection.tree(0));
+    const scanned: Entry[] = [];
+    let from = 0;
+    do from = map.scan(from, 7, () => scanned.push([text(map.field()), text(map.value())]));
+    while (from !== 0);
+    if (collection.head.isHashed) assert.deepEqual(scanned.sort(), [...model].sort());
+    else assert.deepEqual(scanned, [...model]);
+  }
+}
+
+describe('tree', () => {
+  for (const [name, sizes] of Object.entries({ tiny: TINY_TREE_SIZES, default: DEFAULT_TREE_SIZES })) {
+    test(`a sorted tree with ${name} pages behaves like a sorted array`, () => {
+      for (let seed = 1; seed <= SEEDS; seed += 1) compareWithArray(sizes, seed, editSorted);
+    });
+    test(`a tree without keys and with ${name} pages behaves like an array`, () => {
+      for (let seed = 1; seed <= SEEDS; seed += 1) compareWithArray(sizes, seed, editList);
+    });
+    test(`a field map with ${name} pages behaves like a map`, () => {
+      for (let seed = 1; seed <= SEEDS; seed += 1) compareWithMap(sizes, seed);
+    });
+  }
+
+  test('trimming a large range reads few pages', () => {
+    const store = new MemoryStore(DEFAULT_TREE_SIZES);
+    store.run((collection) => {
+      for (let rank = 0; rank < 30_000; rank += 1) collection.tree(0).insertAt(rank, EMPTY, span('x'.repeat(200)));
+    });
+    store.lookups = 0;
+    store.run((collection) => collection.trim(0, 10, 29_980));
+    assert.ok(store.lookups < store.pages.size / 8, `${store.lookups} lookups for ${store.pages.size} pages`);
+    store.check();
+  });
+
+  test('a missing page, or a page from another moment, is damage and not an empty result', () => {
+    const store = new MemoryStore(TINY_TREE_SIZES);
+    const push = (): void => store.run((one) => one.tree(0).insertAt(one.tree(0).count, EMPTY, span('abc')));
+    for (let count = 0; count < 8; count += 1) push();
+    const oldHead = store.head;
+    push();
+    const newHead = store.head;
+    store.head = oldHead;
+    assert.throws(() => entriesOf(store.open().tree(0)), BrokenCollection);
+    store.head = newHead;
+    store.pages.delete(1);
+    assert.throws(() => entriesOf(store.open().tree(0)), /page 1 is missing/);
+    assert.throws(() => store.check(), BrokenCollection);
+  });
+});

@@ -1,0 +1,93 @@
+/** Connects one open collection to the node's records, and to the write set if the command has one. */
+import { assert } from '@torc/base/assert';
+import type { ByteRange } from '@torc/base/byte-range';
+import { copyBytes } from '@torc/base/bytes';
+import type { ValueType } from '@torc/base/record/value-type';
+import type { Draft } from '@torc/collections/pages/draft';
+import {
+  type CollectionId,
+  type Identity,
+  OWNER_KIND,
+  OWNER_PAGE,
+  type PageStore,
+} from '@torc/collections/pages/page-store';
+import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
+import { EngineKey } from '@torc/storage/key';
+
+/** The record of a collection's key, as it was when the collection was opened. */
+export interface OpenedHead {
+  readonly key: EngineKey;
+  readonly type: ValueType;
+  readonly expiresAtMs: number;
+  readonly isNew: boolean;
+}
+
+/** The methods of `PageStore` for all collections of a node. */
+export interface PageReader {
+  readonly treeSizes: TreeSizes;
+  readPage(db: number, id: CollectionId, number: number): ByteRange | undefined;
+}
+
+export interface PageEditor {
+  editPage(db: number, id: CollectionId, number: number, content: ByteRange): Draft;
+  createPage(db: number, id: CollectionId, number: number, sizeBytes: number): ByteRange;
+  freePage(db: number, id: CollectionId, number: number, sizeBytes: number): void;
+  editHead(head: OpenedHead, content: ByteRange): Draft;
+  newIdentity(position: number): Identity;
+}
+
+export class CollectionStore implements PageStore, OpenedHead {
+  readonly sizes: TreeSizes;
+  readonly key: EngineKey = new EngineKey();
+  readonly type: ValueType;
+  readonly expiresAtMs: number;
+  readonly isNew: boolean;
+  readonly #reader: PageReader;
+  readonly #editor: PageEditor | undefined;
+
+  /** The bytes of the key must not change while the collection is open. */
+  constructor(reader: PageReader, editor: PageEditor | undefined, { key, type, expiresAtMs, isNew }: OpenedHead) {
+    this.sizes = reader.treeSizes;
+    this.key.copyFrom(key);
+    this.type = type;
+    this.expiresAtMs = expiresAtMs;
+    this.isNew = isNew;
+    this.#reader = reader;
+    this.#editor = editor;
+  }
+
+  read(id: CollectionId, number: number): ByteRange | undefined {
+    return this.#reader.readPage(this.key.bucket, id, number);
+  }
+
+  edit(id: CollectionId, number: number, content: ByteRange): Draft {
+    return this.#writes().editPage(this.key.bucket, id, number, content);
+  }
+
+  create(id: CollectionId, number: number, sizeBytes: number): ByteRange {
+    return this.#writes().createPage(this.key.bucket, id, number, sizeBytes);
+  }
+
+  free(id: CollectionId, number: number, sizeBytes: number): void {
+    this.#writes().freePage(this.key.bucket, id, number, sizeBytes);
+  }
+
+  editHead(content: ByteRange): Draft {
+    return this.#writes().editHead(this, content);
+  }
+
+  /** The owner page is its kind, followed by the collection's key. */
+  identify(): Identity {
+    const { key } = this;
+    const identity = this.#writes().newIdentity(key.position);
+    const { bytes, start } = this.create(identity, OWNER_PAGE, 1 + key.end - key.start);
+    bytes[start] = OWNER_KIND;
+    copyBytes(key.bytes, key.start, key.end, bytes, start + 1);
+    return identity;
+  }
+
+  #writes(): PageEditor {
+    assert(this.#editor !== undefined, 'a collection can only be changed in a write set');
+    return this.#editor;
+  }
+}

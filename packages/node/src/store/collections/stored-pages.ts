@@ -1,0 +1,122 @@
+/** Reads and writes the pages of collections in the storage engine. A page is a record with a single version. */
+import { ByteRange } from '@torc/base/byte-range';
+import { copyBytes, copyWords } from '@torc/base/bytes';
+import { writeFirstRecord } from '@torc/base/record/in-place';
+import {
+  blindRecordBytes,
+  type BlindVersion,
+  winnerType,
+  winnerValueAt,
+  winnerValueBytes,
+} from '@torc/base/record/single';
+import { PAGE } from '@torc/base/record/value-type';
+import type { Draft } from '@torc/collections/pages/draft';
+import type { CollectionId } from '@torc/collections/pages/page-store';
+import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
+import type { Engine } from '@torc/storage/engine';
+import type { EngineKey } from '@torc/storage/key';
+import { FROM_ACTIVE, RecordView } from '@torc/storage/read/record-view';
+import { ABSENT } from '../absent-record.ts';
+import type { RunningCommand } from '../running-command.ts';
+import { PageKey } from './page-key.ts';
+
+/** A buffered change of one page. */
+export interface PageWrite {
+  readonly db: number;
+  readonly id: CollectionId;
+  readonly number: number;
+  /** Undefined if the page is freed. */
+  readonly draft: Draft | undefined;
+  /** The size of the stored page, which may be an estimate, or -1 if the page is new. */
+  readonly storedBytes: number;
+}
+
+const SLAB_BYTES: number = 64 * 1024;
+
+export class StoredPages {
+  /** Number of pages that commands have looked up in the engine. */
+  lookups = 0;
+  readonly #engine: Engine;
+  readonly #running: RunningCommand;
+  readonly #key = new PageKey();
+  readonly #view = new RecordView();
+  readonly #version: BlindVersion;
+  #slab = ByteRange.of(new Uint8Array(0));
+  #slabEnd = 0;
+
+  constructor(engine: Engine, running: RunningCommand, actor: number) {
+    this.#engine = engine;
+    this.#running = running;
+    this.#version = {
+      actor,
+      lineageFloor: 0,
+      stamp: 0,
+      tombstone: false,
+      expiresAtMs: 0,
+      id: undefined,
+      valueBytes: 0,
+      firstStamp: 0,
+      type: PAGE,
+    };
+  }
+
+  /**
+   * Returns a page's contents, or `undefined` if there is no such page. They are valid until the node's next write or
+   * the end of the event-loop turn, or for ever if `copies` is set. Throws `NEEDS_LOAD` if a disk read is needed.
+   */
+  read(db: number, id: CollectionId, number: number, copies: boolean): ByteRange | undefined {
+    const view = this.#view;
+    this.lookups += 1;
+    if (!this.#engine.read(this.#key.aim(db, id, number), view)) return undefined;
+    const { bytes, start } = view;
+    if (winnerType(bytes, start) !== PAGE) return undefined;
+    const valueAt = winnerValueAt(bytes, start);
+    const valueEnd = valueAt + winnerValueBytes(bytes, start);
+    if (copies || view.from !== FROM_ACTIVE) return this.copy(bytes, valueAt, valueEnd);
+    return new ByteRange(bytes, this.#engine.memtable.wordsOf(view.ref), valueAt, valueEnd);
+  }
+
+  /** Copies a head or page out of memory that the engine may reuse, such as a cache. Slab memory is never reused. */
+  copy(bytes: Uint8Array, start: number, end: number): ByteRange {
+    if (end - start > SLAB_BYTES / 8) return ByteRange.of(bytes.slice(start, end));
+    if (this.#slabEnd + end - start > this.#slab.end) {
+      this.#slab = ByteRange.of(new Uint8Array(SLAB_BYTES));
+      this.#slabEnd = 0;
+    }
+    const at = this.#slabEnd;
+    this.#slabEnd += end - start;
+    copyBytes(bytes, start, end, this.#slab.bytes, at);
+    return new ByteRange(this.#slab.bytes, this.#slab.words, at, this.#slabEnd);
+  }
+
+  /** Stores a change. It never reads from disk, so it cannot fail between two pages of a command. */
+  write({ db, id, number, draft, storedBytes }: PageWrite, stamp: number): void {
+    if (draft === undefined && storedBytes < 0) return;
+    const engine = this.#engine;
+    const { memtable } = engine;
+    const key = this.#key.aim(db, id, number);
+    const view = this.#view;
+    view.assume(storedBytes < 0 ? 0 : memtable.find(key), Math.max(storedBytes, 0));
+    if (draft === undefined) {
+      const ref = engine.stage(key, view, ABSENT.length, false);
+      copyBytes(ABSENT, 0, ABSENT.length, memtable.bytesOf(ref), memtable.recordAt(ref));
+      return this.#publish(ref, key, REMOVES_VALUE);
+    }
+    const content = draft.content();
+    const version = this.#version;
+    version.stamp = stamp;
+    version.valueBytes = content.end - content.start;
+    // A draft without splices still points at its base, which may be this very entry. It is then copied onto itself.
+    const ref = engine.stage(key, view, blindRecordBytes(1, version), true);
+    const words = memtable.wordsOf(ref);
+    const valueAt = writeFirstRecord(words, memtable.recordAt(ref), version);
+    copyWords(content.words, content.start, content.end, words, valueAt);
+    this.#publish(ref, key, storedBytes < 0 ? ADDS_VALUE : SAME_VALUES);
+  }
+
+  #publish(ref: number, key: EngineKey, change: number): void {
+    const engine = this.#engine;
+    if (this.#running.isOn) this.#running.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
+    engine.publish(ref, key, this.#view, change);
+  }
+}
