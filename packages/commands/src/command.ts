@@ -78,6 +78,15 @@ export interface KeySpec {
   readonly step: number;
   /** Index of the argument that holds the number of keys (`numkeys`). It replaces `last`. */
   readonly countAt?: number;
+  /**
+   * Returns the indexes of keys whose position depends on the call's options. It must not throw, and must find every
+   * key that the command will access. The other fields then only describe the keys for COMMAND.
+   */
+  readonly find?: (args: CommandArgs) => readonly number[];
+  /** The option that precedes the keys of `find`, searched from `first` on. Without it their position is "unknown". */
+  readonly keyword?: string;
+  /** 2 if only the first half of the arguments after `keyword` are keys. */
+  readonly limit?: number;
   readonly notes?: string;
 }
 
@@ -305,7 +314,7 @@ export interface Command
   readonly subcommands?: readonly Command[] | undefined;
   /**
    * The first key, last key (negative counts from the end) and step, as in Redis; 0 for none. Keys that follow a
-   * `numkeys` argument are not included.
+   * `numkeys` argument or an option are not included.
    */
   readonly keys: readonly [number, number, number];
   /** Whether it has the flag `readonly`: it changes neither data nor the state of its connection. */

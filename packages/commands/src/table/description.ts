@@ -8,12 +8,20 @@ const CATEGORIES = [
   'keyspace',
   'read',
   'write',
+  'set',
+  'sortedset',
+  'list',
+  'hash',
   'string',
   'bitmap',
+  'hyperloglog',
+  'geo',
+  'stream',
   'pubsub',
   'admin',
   'fast',
   'slow',
+  'blocking',
   'dangerous',
   'connection',
   'transaction',
@@ -59,14 +67,21 @@ export function statuses(words: readonly string[]): ReplyValue {
   return new Set(words.map((word) => new StatusLine(word)));
 }
 
-function describeKeys({ flags, first, last, step, countAt, notes }: KeySpec): ReplyValue {
+function describeKeys({ flags, first, last, step, countAt, find, keyword, limit = 0, notes }: KeySpec): ReplyValue {
+  if (find !== undefined && keyword === undefined) {
+    const unknown = { type: 'unknown', spec: {} };
+    return { notes, flags: statuses(flags), begin_search: unknown, find_keys: unknown };
+  }
   return {
     notes,
     flags: statuses(flags),
-    begin_search: { type: 'index', spec: { index: countAt ?? first } },
+    begin_search:
+      keyword === undefined
+        ? { type: 'index', spec: { index: countAt ?? first } }
+        : { type: 'keyword', spec: { keyword, startfrom: first } },
     find_keys:
       countAt === undefined
-        ? { type: 'range', spec: { lastkey: last, keystep: step, limit: 0 } }
+        ? { type: 'range', spec: { lastkey: last, keystep: step, limit } }
         : { type: 'keynum', spec: { keynumidx: 0, firstkey: first - countAt, keystep: step } },
   };
 }

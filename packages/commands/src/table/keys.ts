@@ -17,10 +17,14 @@ export function keyArguments({ keySpecs }: Command, args: CommandArgs): number[]
 
 /** Returns the indexes of one specification's keys. An invalid `numkeys` yields none: the command itself reports it. */
 export function specArguments(
-  { first, last, step, countAt }: KeySpec,
+  { first, last, step, countAt, find }: KeySpec,
   args: CommandArgs,
   into: number[] = [],
 ): number[] {
+  if (find !== undefined) {
+    for (const arg of find(args)) into.push(arg);
+    return into;
+  }
   let end = Math.min(last < 0 ? args.count + last : first + last, args.count - 1);
   if (countAt !== undefined) {
     end = first + (Number((countAt < args.count && int64At(args, countAt)) || 0) - 1) * step;

@@ -182,11 +182,11 @@ function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]
 
 function keysOf(row: Row): Pick<Command, 'keySpecs' | 'keys' | 'flags'> & { readonly hasOneKey: boolean } {
   const keySpecs = (row.keySpecs ?? []).map((spec) => ({ first: (spec.countAt ?? 0) + 1, last: 0, step: 1, ...spec }));
-  const fixed = keySpecs.filter(({ countAt }) => countAt === undefined);
-  const isCounted = fixed.length < keySpecs.length;
+  const fixed = keySpecs.filter(({ countAt, find }) => countAt === undefined && find === undefined);
+  const isMovable = fixed.length < keySpecs.length;
   const keys = keyRange(fixed);
-  const flags = [...(row.flags ?? []), ...(isCounted ? ['movablekeys' as const] : [])];
-  const hasOneKey = keys[0] > 0 && keys[0] === keys[1] && !isCounted && row.places === undefined;
+  const flags = [...(row.flags ?? []), ...(isMovable ? ['movablekeys' as const] : [])];
+  const hasOneKey = keys[0] > 0 && keys[0] === keys[1] && !isMovable && row.places === undefined;
   return { keySpecs, keys, flags, hasOneKey };
 }
 
