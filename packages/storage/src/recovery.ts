@@ -10,7 +10,7 @@ import type { FilePorts, LogFile } from './commit-log/log-file.ts';
 import { checkpointName, checkpointNumbers, logName, logNumbers, TEMPORARY_SUFFIX } from './commit-log/names.ts';
 import { type CutPlace, LogRecovery } from './commit-log/recovery.ts';
 import { DamagePolicy, type Gap } from './commit-log/salvage.ts';
-import { bucketAt, EngineKey, KEY_PREFIX_BYTES } from './key.ts';
+import { EngineKey, KEY_PREFIX_BYTES } from './key.ts';
 import { readCheckpoint } from './legacy/checkpoint-reader.ts';
 import { recoverManifest } from './manifest/manifest-recovery.ts';
 import { Manifest } from './manifest/manifest.ts';
@@ -191,7 +191,7 @@ class MemtableSink implements EntrySink {
 
   record(change: number, bytes: Uint8Array, keyStart: number, recordStart: number, recordEnd: number): void {
     if (recordStart - keyStart < KEY_PREFIX_BYTES) throw new DamageError('entry', keyStart, 'a key is too short');
-    const key = this.#key.aim(bucketAt(bytes, keyStart), bytes, keyStart + KEY_PREFIX_BYTES, recordStart);
+    const key = this.#key.aimAt(bytes, keyStart, recordStart);
     this.#counts?.count(key.bucket, change, 0);
     const { memtable } = this;
     const found = memtable.find(key);

@@ -3,7 +3,8 @@
  * was written under the old layout would be lost. The steps prevent that:
  *
  * 1. Close the databases in the topology. A member that has this topology runs no command on their keys.
- * 2. Wait until every member has it, and holds no hint. Then check that no member has a key of these databases.
+ * 2. Wait until every member has it, and holds no hint. Then check that no member has a key of these databases,
+ *    nor a page of a deleted collection. The new leaders could not free pages that only the old replicas have.
  * 3. Change the layout in the topology.
  * 4. Wait until every member has the new layout, and has applied the copies of partitions that it was receiving. Such a
  *    copy may still cover these databases, and would erase their new keys. Then reopen the databases.
@@ -73,7 +74,7 @@ export class LayoutChange {
     const { ring } = this.#member;
     if (this.#databases.length === 0 && closureOf(ring.topology) === undefined) return;
     // Check before closing anything, so that a request that cannot succeed does not interrupt clients.
-    this.#requireEmpty(await this.#survey(NO_STAGED_COPY));
+    this.#requireEmpty(await this.#survey((report) => NO_STAGED_COPY(report) ?? this.#freeing(report)));
     await this.#edit((now) => this.#close(now));
     try {
       await this.#switch();
@@ -103,7 +104,7 @@ export class LayoutChange {
     // A hint may be delivered between two members' reports, and so appear in neither. Count the keys only in a second
     // survey, which starts after every member was seen without hints.
     await this.#survey(NO_HINTS);
-    const reports = await this.#survey(NO_HINTS);
+    const reports = await this.#survey((report) => NO_HINTS(report) ?? this.#freeing(report));
     const { epoch } = this.#member.ring;
     if (!this.#member.node.probe.planted('layout-change-trusts-first-check')) this.#requireEmpty(reports);
     this.#mayDisagree = true;
@@ -142,6 +143,15 @@ export class LayoutChange {
   #requireOwn(now: Topology): void {
     if (closureOf(now)?.owner === this.#owner) return;
     throw new ChangeRefusal('unavailable', 'another layout change has taken over: check the result with torc db');
+  }
+
+  /** Checks that a member has freed the pages of the emptied databases. */
+  #freeing({ stored }: DatabaseReport): string | undefined {
+    const { topology } = this.#member.ring;
+    if (topology.members.length === 1) return undefined;
+    const changing = this.#changing(topology);
+    const left = stored.find(({ db, keys, pages }) => changing.includes(db) && keys === 0 && pages > 0);
+    return left && `is still freeing the deleted collections of database ${left.db}: try again`;
   }
 
   #requireEmpty(reports: readonly DatabaseReport[]): void {

@@ -54,8 +54,8 @@ export class DatabaseSurvey {
     const { engine, leaders } = this.#parts;
     if (leaders.trusted === undefined)
       return refused('rebuilding', 'this node has not verified its data with its peers yet');
-    const { epoch, buckets } = leaders.partitions;
-    const stored = Array.from(buckets, (db) => storedDatabase(engine, db));
+    const { epoch, databases } = leaders.partitions;
+    const stored = databases.map((db) => storedDatabase(engine, db));
     return { kind: 'databases', epoch, hints: leaders.hintCount, hasStagedCopy: leaders.hasStagedCopy, stored };
   }
 }

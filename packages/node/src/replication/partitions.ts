@@ -1,6 +1,7 @@
 /**
  * The partitions of a ring as the replication protocol numbers them. Each placement class (a group of databases with
- * the same replication settings) has its own partitions, and all are numbered in one sequence.
+ * the same replication settings) has its own partitions, and all are numbered in one sequence. A
+ * database has two buckets, one for its keys and one for the pages of its collections. Both have the same partitions.
  */
 import { assert } from '@torc/base/assert';
 import { readU32BigEndian } from '@torc/base/bytes';
@@ -10,7 +11,7 @@ import { classIndexOf, firstPartitionOf, indexInClass, isUnsharded } from '@torc
 import { closureOf } from '@torc/cluster/topology/database-layout';
 import { standInsOf } from '@torc/cluster/topology/stand-ins';
 import { type Placement, type Topology, UNSHARDED_CLASS } from '@torc/cluster/topology/topology';
-import { bucketAt, type KeyRange } from '@torc/storage/key';
+import { bucketAt, databaseOf, type KeyRange, pageBucketOf } from '@torc/storage/key';
 import { positionRange } from '../store/ranges.ts';
 
 /**
@@ -33,6 +34,9 @@ export interface RingShare {
 export class Partitions {
   /** Each group of sharded databases with the same replication settings has 2^`bits` partitions. */
   readonly bits: number;
+  readonly databases: readonly number[];
+  /** The buckets of all databases' keys and pages, in ascending order. */
+  readonly buckets: readonly number[];
   readonly #arcBits: number;
   /**
    * For each bucket (database), the number of its first partition. Sharded buckets with the same replication settings
@@ -46,6 +50,8 @@ export class Partitions {
 
   constructor(topology: Topology) {
     this.bits = topology.partitionBits;
+    this.databases = topology.buckets.map(({ db }) => db);
+    this.buckets = [...this.databases, ...this.databases.map(pageBucketOf)];
     this.#arcBits = wantedBits(topology);
     this.#topology = topology;
     const closed = closureOf(topology)?.databases ?? [];
@@ -61,9 +67,9 @@ export class Partitions {
     return this.#topology.epoch;
   }
 
-  /** The partition of a key. Undefined if there is no such bucket. */
-  at(db: number, position: number): number | undefined {
-    return partitionAt(this.#firsts[db], position, this.bits);
+  /** The partition of a key or page. Undefined if there is no such bucket. */
+  at(bucket: number, position: number): number | undefined {
+    return partitionAt(this.#firsts[databaseOf(bucket)], position, this.bits);
   }
 
   /** The partition that runs a command on a key. Undefined if there is no such database, or if it is closed. */
@@ -79,9 +85,9 @@ export class Partitions {
     return this.#openFirsts[db] !== undefined && this.spans(partition, db);
   }
 
-  /** Whether the database's layout allows this partition to hold its keys. */
-  spans(partition: number, db: number): boolean {
-    const first = this.#firsts[db];
+  /** Whether the database's layout allows this partition to hold records of the bucket. */
+  spans(partition: number, bucket: number): boolean {
+    const first = this.#firsts[databaseOf(bucket)];
     return first !== undefined && (first === partition || !(isUnsharded(first) || isUnsharded(partition)));
   }
 
@@ -105,10 +111,6 @@ export class Partitions {
   /** The partition of the engine key at `start`. */
   ofKey(bytes: Uint8Array, start: number): number | undefined {
     return this.at(bucketAt(bytes, start), readU32BigEndian(bytes, start + 2));
-  }
-
-  get buckets(): Iterable<number> {
-    return this.#topology.buckets.map(({ db }) => db);
   }
 
   *all(): Generator<{ readonly partition: number; readonly placement: Placement }> {
@@ -177,14 +179,14 @@ export class Partitions {
     return standIns;
   }
 
-  /** The key ranges of a partition, one per database, in the storage engine's key order. */
+  /** The key ranges of a partition, one per bucket, in the storage engine's key order. */
   rangesOf(partition: number): KeyRange[] {
     const { bits, index } = this.shareOf(partition);
     const width = 2 ** (32 - bits);
     const first = index * width;
-    return this.#topology.buckets
-      .filter(({ db }) => this.at(db, first) === partition)
-      .map(({ db }) => positionRange(db, first, first + width - 1));
+    return this.buckets
+      .filter((bucket) => this.at(bucket, first) === partition)
+      .map((bucket) => positionRange(bucket, first, first + width - 1));
   }
 
   #placementOf(partition: number): Placement | undefined {

@@ -1,6 +1,6 @@
 /**
- * A database is empty when its layout changes, but an outdated disk may still have its keys. They are *stray*: their
- * deletion is not in the log of the partitions that they now belong to, so no catch-up would remove them.
+ * A database is empty when its layout changes, but an outdated disk may still have its keys or pages. They are
+ * *stray*: their deletion is not in the log of the partitions that they now belong to, so no catch-up would remove them.
  *
  * Only the comparison of two topologies reveals them. The node therefore makes a durable note before it replaces its
  * stored topology, in case it crashes before it has discarded the affected replicas.
@@ -9,9 +9,10 @@ import { DiskError } from '@torc/base/errors';
 import { layoutOf } from '@torc/cluster/topology/database-layout';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Engine } from '@torc/storage/engine';
+import { pageBucketOf } from '@torc/storage/key';
 import { STATE_STRAY_KEYS } from '@torc/storage/state-names';
 
-/** Returns the databases that have local keys, and whose layout differs between the topologies. */
+/** Returns the databases that have local keys or pages, and whose layout differs between the topologies. */
 export function strayDatabases(engine: Engine, before: Topology, now: Topology): number[] {
   // A ring of one member keeps its keys when the layout changes.
   if (before.members.length === 1 || now.members.length === 1) return [];
@@ -19,7 +20,7 @@ export function strayDatabases(engine: Engine, before: Topology, now: Topology):
 }
 
 export function nonEmptyDatabases(engine: Engine, { buckets }: Topology): number[] {
-  return buckets.map(({ db }) => db).filter((db) => engine.valueCount(db) > 0);
+  return buckets.map(({ db }) => db).filter((db) => engine.valueCount(db) + engine.valueCount(pageBucketOf(db)) > 0);
 }
 
 /** Call before `next` is stored. Throws a `DiskError` if the note cannot be written. */

@@ -14,7 +14,7 @@ import type { FilePorts } from '../commit-log/log-file.ts';
 import type { LogEnd } from '../commit-log/log-ports.ts';
 import { coverOf, LogReader, walkFrames } from '../commit-log/log-reader.ts';
 import { logName } from '../commit-log/names.ts';
-import { bucketAt, EngineKey, KEY_PREFIX_BYTES } from '../key.ts';
+import { EngineKey } from '../key.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 
 /** The active memtable, and the part of the commit log that contains its writes. */
@@ -130,7 +130,7 @@ class ReplacedSink implements EntrySink {
   record(_change: number, bytes: Uint8Array, keyStart: number, start: number, end: number): void {
     if (this.#positions[positionLow(bytes, keyStart)] === 0) return;
     const memtable = this.#memtable;
-    const ref = memtable.find(this.#key.aim(bucketAt(bytes, keyStart), bytes, keyStart + KEY_PREFIX_BYTES, start));
+    const ref = memtable.find(this.#key.aimAt(bytes, keyStart, start));
     if (ref === 0 || !this.#missing.has(ref)) return;
     const fits = end - start === memtable.recordBytes(ref);
     if (fits) copyBytes(bytes, start, end, memtable.bytesOf(ref), memtable.recordAt(ref));

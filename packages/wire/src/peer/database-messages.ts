@@ -11,6 +11,8 @@ export interface StoredDatabase {
   readonly db: number;
   /** The number of keys that are not deleted: u53. */
   readonly keys: number;
+  /** The number of pages of collections, including those of deleted collections that are not freed yet. */
+  readonly pages: number;
   /** The estimated size in the sender's tables, without recent writes that are only in memory and in the log: u53. */
   readonly bytes: number;
 }

@@ -56,7 +56,7 @@ const subject = {
   key0: u32,
   key1: u32,
 };
-const stored = list(struct<StoredDatabase>({ db: u16, keys: u53, bytes: u53 }), 'pageEntries');
+const stored = list(struct<StoredDatabase>({ db: u16, keys: u53, pages: u53, bytes: u53 }), 'pageEntries');
 const nodeNumbers = list(u32, 'openedNodes');
 const treeNodes = list(struct<TreeNodes['nodes'][0]>({ node: u32, low: u32, high: u32 }), 'pageEntries');
 const digests = list(
