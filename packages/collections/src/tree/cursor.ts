@@ -49,9 +49,12 @@ export class Cursor {
     return searchLeaf(node, key, prefix);
   }
 
-  /** Like `find`, for a tree that lies in the head and is not sorted. `insert` will append an absent key. */
-  findUnsorted(key: Span): boolean {
-    return scanLeaf(this.#openRoot(), key);
+  /**
+   * Like `find`, for a tree that lies in the head and is not sorted. `insert` will append an absent key. The first
+   * `skippedBytes` of the stored keys are ignored.
+   */
+  findUnsorted(key: Span, skippedBytes = 0): boolean {
+    return scanLeaf(this.#openRoot(), key, skippedBytes);
   }
 
   /** Moves to the first entry whose key is at least `key`. If there is none, moves to the end and returns false. */

@@ -31,10 +31,13 @@ export function searchLeaf(leaf: Node, key: Span, prefix: number): boolean {
   return false;
 }
 
-/** Finds a key in a leaf that is not sorted and has no stubs. If it is absent, the index is the end of the leaf. */
-export function scanLeaf(leaf: Node, key: Span): boolean {
+/**
+ * Finds a key in a leaf that has no stubs, ignoring the first `skippedBytes` of each stored key. The leaf need not be
+ * sorted. If the key is absent, the index is the end of the leaf.
+ */
+export function scanLeaf(leaf: Node, key: Span, skippedBytes: number): boolean {
   const { bytes, words, slotCount } = leaf;
-  const keyBytes = key.end - key.start;
+  const keyBytes = skippedBytes + key.end - key.start;
   // Fields often differ only at their end, so compare the last byte first.
   const lastByte = key.bytes[key.end - 1];
   let bodyAt = leaf.slotAt(slotCount);
@@ -42,8 +45,8 @@ export function scanLeaf(leaf: Node, key: Span): boolean {
     const lengths = words.getInt32(at + 4, true);
     if (
       lengths >>> 16 === keyBytes &&
-      (keyBytes === 0 || bytes[bodyAt + keyBytes - 1] === lastByte) &&
-      equalBytes(key.bytes, key.start, key.end, bytes, bodyAt, bodyAt + keyBytes)
+      (keyBytes === skippedBytes || bytes[bodyAt + keyBytes - 1] === lastByte) &&
+      equalBytes(key.bytes, key.start, key.end, bytes, bodyAt + skippedBytes, bodyAt + keyBytes)
     ) {
       leaf.index = index;
       return true;

@@ -156,6 +156,17 @@ export class ReplyBuffer {
     else this.byteString(text);
   }
 
+  /** Like `double`, for a safe integer, without building a string. */
+  wholeDouble(value: number): void {
+    this.reserveValues(32);
+    if (this.protocol === 3) return this.#prefixed(0x2c, value);
+    let length = value < 0 ? 2 : 1;
+    for (let power = 10; power <= Math.abs(value); power *= 10) length += 1;
+    this.#prefixed(0x24, length);
+    this.#decimal(value);
+    this.#crlf();
+  }
+
   /** Writes the digits of an integer of any size, which is a bulk string in RESP2. */
   bigNumber(digits: string): void {
     if (this.protocol === 3) this.#line(0x28, digits);

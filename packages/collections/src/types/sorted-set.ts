@@ -1,0 +1,223 @@
+/**
+ * A sorted set. The keys of its order tree are a score followed by a member, and its index maps members to scores. See
+ * `docs/internals/formats/sorted-set.md`.
+ *
+ * Invariants:
+ * 1. The order tree alone says which members exist.
+ * 2. Until the order tree first outgrows the head, the index is empty, and members are found by a scan. From then on
+ *    the head's flag `HASHED` is set, and the index has every member with its score.
+ * 3. Any other entry of the index is stale: its score and member are a key in a detached subtree, and
+ *    `collectSortedSet` will remove it. So there are stale entries exactly if the index is larger than the order tree.
+ */
+import { SORTED_SET } from '@torc/base/record/value-type';
+import type { Collection } from '../collection.ts';
+import { FieldMap } from '../field-map.ts';
+import { BrokenCollection } from '../pages/broken-collection.ts';
+import { EMPTY, type Span } from '../pages/span.ts';
+import { type Shape, shapeOf } from '../shape.ts';
+import type { Cursor } from '../tree/cursor.ts';
+import type { Tree } from '../tree/tree.ts';
+import { keyAfterScore, orderKey, readScore, SCORE_BYTES } from './score.ts';
+
+export const SORTED_SET_SHAPE: Shape = shapeOf(SORTED_SET, 2);
+
+const ORDER = 0;
+const INDEX = 1;
+
+/** Walks the members in the order of their scores. The rules of `Cursor` apply to its position and its spans. */
+export class MemberCursor {
+  readonly #cursor: Cursor;
+  readonly #isReverse: boolean;
+  #firstRank: number | undefined;
+  #key: Span = EMPTY;
+
+  constructor(order: Tree, firstRank: number, isReverse: boolean) {
+    this.#cursor = order.cursor();
+    this.#firstRank = firstRank;
+    this.#isReverse = isReverse;
+  }
+
+  /** Moves to the first member, and then to each following one. Returns false at the end. */
+  next(): boolean {
+    const cursor = this.#cursor;
+    const rank = this.#firstRank;
+    this.#firstRank = undefined;
+    const isAtMember = rank !== undefined ? cursor.seekRank(rank) : this.#isReverse ? cursor.previous() : cursor.next();
+    if (isAtMember) this.#key = cursor.key();
+    return isAtMember;
+  }
+
+  get member(): Span {
+    return this.#key.slice(SCORE_BYTES);
+  }
+
+  get score(): number {
+    return readScore(this.#key);
+  }
+}
+
+export class SortedSet {
+  readonly collection: Collection;
+  readonly #order: Tree;
+  readonly #cursor: Cursor;
+  #openedIndex: FieldMap | undefined;
+  /** The result of the last call of `score`. */
+  #found: number | undefined;
+  /** Whether that call found an entry in the index, which may be stale. */
+  #isInIndex = false;
+  /** Whether that call left the cursor at the member. */
+  #isAtMember = false;
+
+  constructor(collection: Collection) {
+    this.collection = collection;
+    this.#order = collection.tree(ORDER);
+    this.#cursor = this.#order.cursor();
+  }
+
+  get count(): number {
+    return this.#order.count;
+  }
+
+  /** Returns a member's score, or `undefined` if it is absent. `put` may follow. */
+  score(member: Span): number | undefined {
+    return (this.#found = this.collection.head.isHashed ? this.#lookUp(member) : this.#scanHead(member));
+  }
+
+  /** Adds the member that was just passed to `score`, or changes its score. It must not point into this collection. */
+  put(member: Span, score: number): void {
+    const cursor = this.#cursor;
+    const { head } = this.collection;
+    if (this.#found !== undefined) {
+      this.#moveToFound(member);
+      cursor.remove();
+    } else if (!head.isHashed && !this.#order.fitsInHead(1, SCORE_BYTES + member.length)) {
+      this.#buildIndex();
+      this.score(member);
+    }
+    const key = orderKey(score, member);
+    if (cursor.find(key)) throw new BrokenCollection('a member is missing from the index');
+    cursor.insert(key, EMPTY);
+    if (!head.isHashed) return;
+    if (this.#isInIndex) this.#index.replace(key.slice(0, SCORE_BYTES));
+    else this.#index.insert(member, key.slice(0, SCORE_BYTES));
+  }
+
+  /** Adds a member or changes its score. */
+  set(member: Span, score: number): void {
+    if (this.score(member) !== score) this.put(member, score);
+  }
+
+  /** Returns whether the member was present. */
+  delete(member: Span): boolean {
+    if (this.score(member) === undefined) return false;
+    this.#moveToFound(member);
+    this.#cursor.remove();
+    if (this.#isInIndex) this.#index.remove();
+    return true;
+  }
+
+  rank(member: Span): number | undefined {
+    if (this.score(member) === undefined) return undefined;
+    this.#moveToFound(member);
+    return this.#cursor.rank();
+  }
+
+  /** The number of members whose score is lower than `score`, or also equal if `includesEqual` is set. */
+  countBelow(score: number, includesEqual: boolean): number {
+    if (score === -Infinity && !includesEqual) return 0;
+    if (score === Infinity && includesEqual) return this.count;
+    this.#cursor.find(includesEqual ? keyAfterScore(score) : orderKey(score, EMPTY));
+    return this.#cursor.rank();
+  }
+
+  /** Like `countBelow`, for the position of a member with this score, which need not exist. */
+  countBefore(score: number, member: Span, includesEqual: boolean): number {
+    const isPresent = this.#cursor.find(orderKey(score, member));
+    return this.#cursor.rank() + (isPresent && includesEqual ? 1 : 0);
+  }
+
+  /** Returns a cursor whose first `next` moves to this rank. */
+  from(rank: number, isReverse = false): MemberCursor {
+    return new MemberCursor(this.#order, rank, isReverse);
+  }
+
+  /** Removes the member at a rank, after passing it to `visit`. */
+  take(rank: number, visit: (member: Span, score: number) => void): void {
+    const cursor = this.#cursor;
+    cursor.seekRank(rank);
+    const key = cursor.key();
+    visit(key.slice(SCORE_BYTES), readScore(key));
+    this.#unindex(key);
+    cursor.remove();
+  }
+
+  /** Removes `count` members from rank `first` on. A large range costs O(log n), and leaves stale index entries. */
+  removeRange(first: number, count: number): void {
+    const { collection } = this;
+    collection.trim(ORDER, first, count, collection.head.isHashed ? (key) => this.#unindex(key) : undefined);
+  }
+
+  /** See `FieldMap.scan`. A set without an index is visited whole, in the order of its scores. */
+  scan(from: number, count: number, visit: (member: Span, score: number) => void): number {
+    if (!this.collection.head.isHashed) {
+      for (const members = this.from(0); members.next(); ) visit(members.member, members.score);
+      return 0;
+    }
+    const index = this.#index;
+    return index.scan(from, count, () => {
+      const member = index.field();
+      const score = readScore(index.value());
+      if (index.count === this.count || this.#cursor.find(orderKey(score, member))) visit(member, score);
+    });
+  }
+
+  get #index(): FieldMap {
+    return (this.#openedIndex ??= new FieldMap(this.collection.tree(INDEX)));
+  }
+
+  #scanHead(member: Span): number | undefined {
+    this.#isAtMember = this.#cursor.findUnsorted(member, SCORE_BYTES);
+    return this.#isAtMember ? readScore(this.#cursor.key()) : undefined;
+  }
+
+  #lookUp(member: Span): number | undefined {
+    const index = this.#index;
+    this.#isAtMember = false;
+    this.#isInIndex = index.find(member);
+    if (!this.#isInIndex) return undefined;
+    const score = readScore(index.value());
+    if (index.count === this.count) return score;
+    this.#isAtMember = this.#cursor.find(orderKey(score, member));
+    return this.#isAtMember ? score : undefined;
+  }
+
+  #moveToFound(member: Span): void {
+    if (this.#isAtMember || this.#cursor.find(orderKey(this.#found as number, member))) return;
+    throw new BrokenCollection('an indexed member is missing from the order tree');
+  }
+
+  #unindex(key: Span): void {
+    if (!this.collection.head.isHashed || this.#index.delete(key.slice(SCORE_BYTES))) return;
+    throw new BrokenCollection('a member is missing from the index');
+  }
+
+  #buildIndex(): void {
+    this.collection.head.setHashed();
+    const cursor = this.#cursor;
+    for (let isAtEntry = cursor.seekRank(0); isAtEntry; isAtEntry = cursor.next()) {
+      const key = cursor.key().copy();
+      this.#index.set(key.slice(SCORE_BYTES), key.slice(0, SCORE_BYTES));
+    }
+  }
+}
+
+/** Like `Collection.freeDetached`, and also removes the stale index entries of the members that it frees. */
+export function collectSortedSet(collection: Collection): void {
+  const order = collection.tree(ORDER).cursor();
+  const index = new FieldMap(collection.tree(INDEX));
+  collection.freeDetached((_, key) => {
+    // The member may have been added again since it was detached, even with the same score.
+    const isIndexed = index.get(key.slice(SCORE_BYTES))?.equals(key.slice(0, SCORE_BYTES)) === true;
+    if (isIndexed && !order.find(key)) index.remove();
+  });
+}
