@@ -42,6 +42,8 @@ export class KeyHolds {
   any = false;
   /** Commands wait for a hold until it is this old, and are then rejected. */
   busyMs = 5000;
+  /** The id stamps of the collections that long commands are building. They have pages, but no head yet. */
+  readonly building: Set<number> = new Set();
   readonly #parts: HoldParts;
   readonly #open = new Set<KeyHold>();
   #isStopped = false;
