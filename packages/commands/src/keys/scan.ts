@@ -16,10 +16,10 @@ interface Asked {
   readonly isVisible: KeyFilter | undefined;
 }
 
-const DEFAULT_COUNT = 10;
+export const DEFAULT_COUNT = 10;
 
 /** The maximum number of records that one page examines. COUNT is only a hint, so larger values are clamped. */
-const MAX_COUNT = 10_000;
+export const MAX_COUNT = 10_000;
 
 /** A page ends after this many bytes of keys. */
 const MAX_BYTES: number = 1024 * 1024;
@@ -77,7 +77,7 @@ async function localPage({ db, node, server }: Call, asked: Asked): Promise<Rend
 /** Parses the arguments. A string result is an error reply. */
 function parse(call: Call): Asked | string {
   const { args } = call;
-  const cursor = cursorAt(call);
+  const cursor = cursorAt(call, 1);
   if (cursor === undefined) return 'ERR invalid cursor';
   const asked: Asked = {
     cursor,
@@ -104,8 +104,8 @@ function parse(call: Call): Asked | string {
 }
 
 /** As in Redis, any 64-bit number is accepted. */
-function cursorAt(call: Call): number | undefined {
-  const text = call.text(1);
+export function cursorAt(call: Call, arg: number): number | undefined {
+  const text = call.text(arg);
   if (!/^[+-]?\d{1,20}$/.test(text)) return undefined;
   const cursor = BigInt(text.replace('+', ''));
   return cursor >= 1n << 64n || cursor <= -(1n << 64n) ? undefined : Number(BigInt.asUintN(64, cursor));

@@ -1,0 +1,71 @@
+/** The arguments and the reply that HSCAN, SSCAN and ZSCAN share. */
+import { Glob } from '@torc/base/glob';
+import type { FieldMap } from '@torc/collections/field-map';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { CommandAborted } from '../errors.ts';
+import { cursorAt, DEFAULT_COUNT, MAX_COUNT } from '../keys/scan.ts';
+import { clampToSafe } from '../values/int64.ts';
+import { prependHeader } from './late-header.ts';
+
+export const SCAN_SYNTAX = 'key cursor:integer [MATCH pattern:pattern] [COUNT count:integer]';
+
+/** As in Redis, the cursor is checked before the key is opened, and the options only if the key exists. */
+export class ElementScan {
+  /** False after the option NOVALUES. */
+  hasValues = true;
+  readonly #call: Call;
+  readonly #cursor: number;
+  #count = DEFAULT_COUNT;
+  #glob: Glob | undefined;
+
+  constructor(call: Call) {
+    const cursor = cursorAt(call, 2);
+    if (cursor === undefined) throw new CommandAborted('ERR invalid cursor');
+    this.#call = call;
+    this.#cursor = cursor;
+  }
+
+  replyEmpty(): void {
+    this.#call.reply.value(['0', []]);
+  }
+
+  /**
+   * Parses the options, and replies with one page. `write` is called with the map's cursor at each matching entry, and
+   * returns the number of values that it has added to the reply.
+   */
+  replyPage(map: FieldMap, write: () => number, acceptsNoValues = false): void {
+    this.#parseOptions(acceptsNoValues);
+    const glob = this.#glob;
+    let length = 0;
+    const next = map.scan(this.#cursor, this.#count, () => {
+      const { bytes, start, end } = map.field();
+      if (glob === undefined || glob.matches(bytes, start, end)) length += write();
+    });
+    const { reply } = this.#call;
+    prependHeader(this.#call, () => {
+      reply.array(2);
+      reply.text(String(next));
+      reply.array(length);
+    });
+  }
+
+  #parseOptions(acceptsNoValues: boolean): void {
+    const call = this.#call;
+    for (let at = 3; at < call.args.count; at += 1) {
+      const hasOperand = at + 1 < call.args.count;
+      if (hasOperand && call.isWord(at, 'count')) {
+        at += 1;
+        const count = call.int64(at);
+        if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
+        if (count < 1) throw new CommandAborted(SYNTAX_ERROR);
+        this.#count = Math.min(MAX_COUNT, clampToSafe(count));
+      } else if (hasOperand && call.isWord(at, 'match')) {
+        at += 1;
+        const glob = new Glob(call.copy(at));
+        this.#glob = glob.isAll ? undefined : glob;
+      } else if (acceptsNoValues && call.isWord(at, 'novalues')) this.hasValues = false;
+      else throw new CommandAborted(SYNTAX_ERROR);
+    }
+  }
+}
