@@ -7,6 +7,8 @@ export interface Shape {
   readonly type: CollectionType;
   /** The head from which a new collection starts. */
   readonly emptyHead: ByteRange;
+  /** The expiry of a new collection. Default: none. */
+  readonly expiresAtMs?: number;
 }
 
 /** `treeCount` and `fieldBytes` are part of the type's format. */

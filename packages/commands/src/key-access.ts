@@ -2,9 +2,11 @@
  * Functions that read and write the key named by a command argument. They also record which storage write batch the
  * command's result depends on, so that the reply is held until that batch is committed.
  */
+import { STRING } from '@torc/base/record/value-type';
 import { type Change, KEEP, WRITE } from '@torc/node/store/keyspace';
 import type { NextVersion, ReadView } from '@torc/node/store/views';
 import type { Call } from './call.ts';
+import { CommandAborted, WRONG_TYPE } from './errors.ts';
 import { notify, notifyIfNew, reportsNewKeys } from './pubsub/notify.ts';
 
 export { KEEP, WRITE };
@@ -50,16 +52,35 @@ export function lookUpKey(call: Call, arg: number): boolean {
   return found;
 }
 
+/** Aborts the command with WRONGTYPE if the key that was read into `view` holds a collection. */
+export function requireString(view: ReadView): void {
+  if (view.live && view.type !== STRING) throw new CommandAborted(WRONG_TYPE);
+}
+
+/** Like `readKey`, for a command that works only on strings. */
+export function readString(call: Call, arg: number): boolean {
+  const found = readKey(call, arg);
+  requireString(call.view);
+  return found;
+}
+
+/** Like `lookUpKey`, for a command that works only on strings. */
+export function lookUpString(call: Call, arg: number): boolean {
+  const found = lookUpKey(call, arg);
+  requireString(call.view);
+  return found;
+}
+
 export function stampOfKey(call: Call, arg: number): number {
   const { args, keyspace, db } = call;
   return keyspace.stampOf(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number);
 }
 
-/** Returns a copy of the key's value, or `undefined` if it has none. */
+/** Returns a copy of the key's string, or `undefined` if it has none. */
 export function copyValue(call: Call, arg: number): Uint8Array | undefined {
   const { reads, view } = call;
   if (reads !== undefined) return reads.get(arg);
-  return readKey(call, arg) ? view.bytes.slice(view.valueStart, view.valueEnd) : undefined;
+  return readString(call, arg) ? view.bytes.slice(view.valueStart, view.valueEnd) : undefined;
 }
 
 /** Like `copyValue`, and counts a hit or a miss for INFO. */

@@ -1,6 +1,6 @@
 /** GETBIT, SETBIT, BITCOUNT and BITPOS. */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
-import { lookUpKey } from '../key-access.ts';
+import { lookUpString } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import type { Row } from '../table/row.ts';
 import { paddedCopy, readLength, rewrite } from '../values/rewrite.ts';
@@ -17,7 +17,7 @@ const getbit: Row = {
     const { reply, view } = call;
     const bit = bitOffset(call, 2);
     if (bit === undefined) return reply.error('ERR bit offset is not an integer or out of range');
-    reply.integer(lookUpKey(call, 1) ? bitAt(view.bytes, view.valueStart, view.valueEnd, bit) : 0);
+    reply.integer(lookUpString(call, 1) ? bitAt(view.bytes, view.valueStart, view.valueEnd, bit) : 0);
   },
 };
 
@@ -61,7 +61,7 @@ const bitcount: Row = {
   run(call): void {
     const { args, reply, view } = call;
     // If the key does not exist, reply 0 without validating the remaining arguments, as Redis does.
-    if (!lookUpKey(call, 1)) return reply.integer(0);
+    if (!lookUpString(call, 1)) return reply.integer(0);
     if (args.count === 3) return reply.error(SYNTAX_ERROR);
     const asked = args.count === 2 ? ALL : askedRange(call, 2, false);
     if (typeof asked === 'string') return reply.error(asked);
@@ -85,7 +85,7 @@ const bitpos: Row = {
     const bit = call.int64(2);
     if (bit === undefined) return reply.error(NOT_AN_INTEGER);
     if (bit !== 0 && bit !== 1) return reply.error('ERR The bit argument must be 1 or 0.');
-    if (!lookUpKey(call, 1)) return reply.integer(bit === 1 ? -1 : 0);
+    if (!lookUpString(call, 1)) return reply.integer(bit === 1 ? -1 : 0);
     const asked = args.count === 3 ? ALL : askedRange(call, 3, true);
     if (typeof asked === 'string') return reply.error(asked);
     const bytes = view.valueEnd - view.valueStart;

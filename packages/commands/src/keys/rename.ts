@@ -1,10 +1,17 @@
 /** RENAME, RENAMENX, COPY and MOVE: atomically copy or move a value with its expiry. */
+import { ByteRange } from '@torc/base/byte-range';
 import { equalBytes } from '@torc/base/bytes';
+import { positionOf, slotOf } from '@torc/base/position';
+import type { CollectionType } from '@torc/base/record/value-type';
+import type { Collection } from '@torc/collections/collection';
+import { changeOwner, copyPages } from '@torc/collections/copy';
 import type { EngineKey } from '@torc/storage/key';
 import { type CommandArgs, isWord, numbersAt, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
+import { argSpan, openAnyCollection } from '../collection-access.ts';
 import { lookUpKey, readKey, removeKey, writeKey } from '../key-access.ts';
-import { notify, reportsNewKeys } from '../pubsub/notify.ts';
+import { notify, notifyIfNew, reportsNewKeys } from '../pubsub/notify.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
 import { keyAt } from '../table/keys.ts';
 import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
 
@@ -16,13 +23,12 @@ const rename: Row = {
   summary: 'Renames a key, overwriting the destination.',
   syntax: 'key newkey:key',
   replyIfChanged: OK_REPLY,
-  run(call): void {
+  ...sliced(function* (call) {
     const { db, reply } = call;
-    const isSame = isSameKey(call, 1, 2);
-    const found = isSame ? readKey(call, 1) : copyKey(call, { arg: 1, db }, { arg: 2, db }, true);
-    if (found) reply.ok();
-    else reply.error('ERR no such key');
-  },
+    if (!readKey(call, 1)) return reply.error('ERR no such key');
+    if (!isSameKey(call, 1, 2)) yield* copyKey(call, { arg: 1, db }, { arg: 2, db }, true);
+    reply.ok();
+  }),
 };
 
 const renamenx: Row = {
@@ -32,13 +38,13 @@ const renamenx: Row = {
   keySpecs: [{ flags: ['RW', 'access', 'delete'] }, { flags: ['OW', 'insert'], first: 2 }],
   summary: 'Renames a key if the destination does not exist.',
   replyIfChanged: ONE_REPLY,
-  run(call): void {
+  ...sliced(function* (call) {
     const { db, reply } = call;
     if (!readKey(call, 1)) return reply.error('ERR no such key');
     if (readKey(call, 2)) return reply.integer(0);
-    copyKey(call, { arg: 1, db }, { arg: 2, db }, true);
+    yield* copyKey(call, { arg: 1, db }, { arg: 2, db }, true);
     reply.integer(1);
-  },
+  }),
 };
 
 const copy: Row = {
@@ -56,7 +62,7 @@ const copy: Row = {
     const asked = parse(call);
     return placesIn(call, 2, typeof asked === 'string' ? call.db : asked.db);
   },
-  run(call): void {
+  ...sliced(function* (call) {
     const { reply } = call;
     const asked = parse(call);
     if (typeof asked === 'string') return reply.error(asked);
@@ -65,9 +71,9 @@ const copy: Row = {
       return reply.error('ERR source and destination objects are the same');
     }
     if (!lookUpKey(call, 1) || (!replaces && readKey(call, 2, db))) return reply.integer(0);
-    copyKey(call, { arg: 1, db: call.db }, { arg: 2, db }, false);
+    yield* copyKey(call, { arg: 1, db: call.db }, { arg: 2, db }, false);
     reply.integer(1);
-  },
+  }),
 };
 
 function copyDatabases(args: CommandArgs, db: number): number[] {
@@ -108,15 +114,15 @@ const move: Row = {
     const to = call.database(2);
     return placesIn(call, 1, typeof to === 'number' ? to : call.db);
   },
-  run(call): void {
+  ...sliced(function* (call) {
     const { db, reply } = call;
     const to = call.database(2);
     if (typeof to === 'string') return reply.error(to);
     if (to === db) return reply.error('ERR source and destination objects are the same');
     if (!readKey(call, 1) || readKey(call, 1, to)) return reply.integer(0);
-    copyKey(call, { arg: 1, db }, { arg: 1, db: to }, true);
+    yield* copyKey(call, { arg: 1, db }, { arg: 1, db: to }, true);
     reply.integer(1);
-  },
+  }),
 };
 
 interface Place {
@@ -130,23 +136,43 @@ function isSameKey({ args }: Call, a: number, b: number): boolean {
   return equalBytes(bytes, aStart, aEnd, bytes, bStart, bEnd);
 }
 
-/** Copies a key, and deletes the source if `removes`. Returns false if there is no source. */
-function copyKey(call: Call, from: Place, to: Place, removes: boolean): boolean {
-  const { next, view } = call;
-  if (!readKey(call, from.arg, from.db)) return false;
-  const value = view.bytes.slice(view.valueStart, view.valueEnd);
-  const { expiresAtMs } = view;
-  next.value(value, 0, value.length, expiresAtMs).fromStored(value.length);
+/** Copies a key that exists, and deletes it if `removes`. */
+function* copyKey(call: Call, from: Place, to: Place, removes: boolean): Steps {
+  const { args, keyspace, next, view } = call;
   // As in Redis, the destination counts as a new key even if it replaces a value.
-  if (reportsNewKeys(call) && readKey(call, to.arg, to.db)) notify(call, 'new', to.arg, to.db);
-  writeKey(call, to.arg, to.db);
+  const isNew = reportsNewKeys(call) && readKey(call, to.arg, to.db);
+  const source = openAnyCollection(call, from.arg, from.db);
+  const value = view.bytes.slice(view.valueStart, view.valueEnd);
+  const { expiresAtMs, type } = view;
+  if (isNew) notify(call, 'new', to.arg, to.db);
+  if (source === undefined || (removes && keepsPages(call, source, from, to))) {
+    next.value(value, 0, value.length, expiresAtMs).typed(type).fromStored(value.length);
+    writeKey(call, to.arg, to.db);
+  } else {
+    call.node.engine.admit(false);
+    if (reportsNewKeys(call)) notifyIfNew(call, to.arg, to.db);
+    const shape = { type: type as CollectionType, emptyHead: ByteRange.of(value), expiresAtMs };
+    const [start, end] = [args.starts[to.arg] as number, args.ends[to.arg] as number];
+    yield* copyPages(source, keyspace.newCollection(to.db, args.bytes, start, end, shape));
+  }
   if (removes) {
     const verb = from.db === to.db ? 'rename' : 'move';
     removeKey(call, from.arg, from.db);
     notify(call, `${verb}_from`, from.arg, from.db);
     notify(call, `${verb}_to`, to.arg, to.db);
   } else notify(call, 'copy_to', to.arg, to.db);
-  return true;
+}
+
+/**
+ * Hands a collection's pages to its new key, if they are certain to stay in that key's partition. On a standalone node
+ * this requires one slot, because the node may become a ring.
+ */
+function keepsPages(call: Call, source: Collection, from: Place, to: Place): boolean {
+  const { identity } = source.head;
+  if (identity === undefined || from.db !== to.db) return false;
+  const key = argSpan(call, to.arg);
+  const isSameSlot = slotOf(identity.position) === slotOf(positionOf(key.bytes, key.start, key.end));
+  return (isSameSlot || call.ringHost !== undefined) && changeOwner(source, key);
 }
 
 /** Returns the source key (argument 1 in the current database) and the destination (argument `arg` in `db`). */

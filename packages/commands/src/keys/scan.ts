@@ -1,5 +1,6 @@
 /** SCAN: returns a page of keys and the cursor of the next page. */
 import { Glob } from '@torc/base/glob';
+import { PAGE, TYPE_NAMES, type ValueType } from '@torc/base/record/value-type';
 import type { KeyFilter } from '../acl/rights.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -12,7 +13,8 @@ interface Asked {
   readonly cursor: number;
   count: number;
   glob: Glob | undefined;
-  isStrings: boolean;
+  /** The wanted type. `PAGE` stands for an unknown type name, because no key has it. */
+  type: ValueType | undefined;
   readonly isVisible: KeyFilter | undefined;
 }
 
@@ -39,7 +41,14 @@ export const scan: Row = {
     const { db, ringHost } = call;
     const { readLevel } = call.session;
     if (ringHost === undefined) return localPage(call, asked);
-    const scanned = await ringHost.ring.scan(db, asked.cursor, asked.count, readLevel, ringHost.scanScope?.of(db));
+    const scanned = await ringHost.ring.scan(
+      db,
+      asked.cursor,
+      asked.count,
+      readLevel,
+      ringHost.scanScope?.of(db),
+      asked.type,
+    );
     if (scanned.outcome === 'rejected') return failure(scanned);
     const keys = scanned.keys.filter((key) => isWanted(asked, key, 0, key.length));
     return page(scanned.cursor, keys);
@@ -50,10 +59,8 @@ function page(cursor: number, keys: Uint8Array[]): Render {
   return (reply) => reply.value([String(cursor), keys]);
 }
 
-function isWanted({ glob, isStrings, isVisible }: Asked, bytes: Uint8Array, start: number, end: number): boolean {
-  return (
-    isStrings && (glob === undefined || glob.matches(bytes, start, end)) && isVisible?.(bytes, start, end) !== false
-  );
+function isWanted({ glob, isVisible }: Asked, bytes: Uint8Array, start: number, end: number): boolean {
+  return (glob === undefined || glob.matches(bytes, start, end)) && isVisible?.(bytes, start, end) !== false;
 }
 
 async function localPage({ db, node, server }: Call, asked: Asked): Promise<Render> {
@@ -62,8 +69,8 @@ async function localPage({ db, node, server }: Call, asked: Asked): Promise<Rend
   if (start === undefined) return page(0, keys);
   const range = { from: start.position, to: LAST_POSITION, behind: start.behind, most: asked.count };
   let foundBytes = 0;
-  const end = await node.keys(db, range, ({ bytes, start: from, end: to }) => {
-    if (!isWanted(asked, bytes, from, to)) return false;
+  const end = await node.keys(db, range, ({ bytes, start: from, end: to }, type) => {
+    if ((asked.type ?? type) !== type || !isWanted(asked, bytes, from, to)) return false;
     keys.push(bytes.slice(from, to));
     foundBytes += to - from;
     return foundBytes >= MAX_BYTES;
@@ -83,7 +90,7 @@ function parse(call: Call): Asked | string {
     cursor,
     count: DEFAULT_COUNT,
     glob: undefined,
-    isStrings: true,
+    type: undefined,
     isVisible: call.session.visibleKeys(call.db),
   };
   for (let at = 2; at < args.count; at += 2) {
@@ -97,7 +104,8 @@ function parse(call: Call): Asked | string {
       const glob = new Glob(args.bytes.slice(args.starts[at + 1], args.ends[at + 1]));
       asked.glob = glob.isAll ? undefined : glob;
     } else if (call.isWord(at, 'type')) {
-      asked.isStrings = call.isWord(at + 1, 'string');
+      const type = TYPE_NAMES.findIndex((name) => call.isWord(at + 1, name));
+      asked.type = type < 0 ? PAGE : (type as ValueType);
     } else return SYNTAX_ERROR;
   }
   return asked;

@@ -6,6 +6,7 @@ import { equalBytes } from '@torc/base/bytes';
 import { xxh3 } from '@torc/base/xxh3';
 import type { ReadView } from '@torc/node/store/views';
 import { argText, type CommandArgs, isWord } from '../args.ts';
+import { requireString } from '../key-access.ts';
 
 export type Comparison = 'ifeq' | 'ifne' | 'ifdeq' | 'ifdne';
 
@@ -36,6 +37,7 @@ export function hasBadDigest(comparison: Comparison, { starts, ends }: CommandAr
 
 /** Whether the key that was read into `current` satisfies the comparison. A missing key differs from every operand. */
 export function satisfies(current: ReadView, comparison: Comparison, args: CommandArgs, operandArg: number): boolean {
+  requireString(current);
   const isEqual = current.live && (usesDigest(comparison) ? hasDigest : hasValue)(current, args, operandArg);
   return isEqual === (comparison === 'ifeq' || comparison === 'ifdeq');
 }

@@ -5,7 +5,7 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
-import { KEEP, readKey, updateKey, WRITE } from '../key-access.ts';
+import { KEEP, readString, requireString, updateKey, WRITE } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import type { Row } from '../table/row.ts';
 import { addInt64, type Int64, INT64_MIN, parseInt64 } from '../values/int64.ts';
@@ -42,7 +42,7 @@ const incrbyfloat: Row = {
   syntax: 'key increment:double',
   run(call): void {
     const { args, reply, view } = call;
-    const value = readKey(call, 1) ? parseLongDouble(view.bytes, view.valueStart, view.valueEnd) : NOTHING;
+    const value = readString(call, 1) ? parseLongDouble(view.bytes, view.valueStart, view.valueEnd) : NOTHING;
     const by = parseLongDouble(args.bytes, args.starts[2] as number, args.ends[2] as number);
     if (value === undefined || by === undefined) return reply.error('ERR value is not a valid float');
     const sum = value === 'infinite' || by === 'infinite' ? undefined : addLongDouble(value, by);
@@ -62,6 +62,7 @@ function addToCounter(call: Call, by: Int64): void {
   let sum: Int64 | undefined = 0;
   let isNumber = true;
   const wrote = updateKey(call, 1, (current, next) => {
+    requireString(current);
     const { bytes, valueStart, valueEnd } = current;
     const value = current.live ? parseInt64(bytes, valueStart, valueEnd) : 0;
     isNumber = value !== undefined;

@@ -1,4 +1,5 @@
 /** DELEX (Redis) and DELIFEQ (Valkey): commands that delete a key depending on its value. */
+import { STRING } from '@torc/base/record/value-type';
 import { CONDITIONS } from '@torc/base/ports/transport';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -26,6 +27,7 @@ const delex: Row = {
     if (args.count !== 4) return reply.error(wrongArity(delex));
     // As in Redis, the condition is validated only if the key exists.
     if (!readKey(call, 1)) return reply.integer(0);
+    if (call.view.type !== STRING) return reply.error('ERR Key should be of string type if conditions are specified');
     const comparison = comparisonAt(args, 2);
     if (comparison === undefined) return reply.error('ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE');
     if (hasBadDigest(comparison, args, 3)) return reply.error(BAD_DIGEST);

@@ -1,9 +1,20 @@
 /** GET and the other commands that return whole values, their length or their digest. */
 import { CONDITIONS } from '@torc/base/ports/transport';
+import { STRING } from '@torc/base/record/value-type';
 import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { copyValue, countLookup, KEEP, lookUpKey, readKey, updateKey, WRITE } from '../key-access.ts';
+import {
+  copyValue,
+  countLookup,
+  KEEP,
+  lookUpKey,
+  lookUpString,
+  readKey,
+  requireString,
+  updateKey,
+  WRITE,
+} from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import type { Row } from '../table/row.ts';
 import { digestOf } from './comparison.ts';
@@ -18,7 +29,7 @@ const get: Row = {
   syntax: 'key',
   run(call): void {
     const { reply, view } = call;
-    if (lookUpKey(call, 1)) reply.bulk(view.bytes, view.valueStart, view.valueEnd, view.words);
+    if (lookUpString(call, 1)) reply.bulk(view.bytes, view.valueStart, view.valueEnd, view.words);
     else reply.null();
   },
 };
@@ -35,6 +46,7 @@ const getdel: Row = {
     const { reply } = call;
     let old: Uint8Array | undefined;
     updateKey(call, 1, (current, next) => {
+      requireString(current);
       if (!current.live) return KEEP;
       old = current.bytes.slice(current.valueStart, current.valueEnd);
       next.deletion();
@@ -62,7 +74,7 @@ const getex: Row = {
   run(call): void {
     const { reply } = call;
     if (!options.parse(call, 2, 'getex')) return reply.error(SYNTAX_ERROR);
-    if (!lookUpKey(call, 1)) return reply.null();
+    if (!lookUpString(call, 1)) return reply.null();
     const expiresAtMs = options.expiresAtMs(call, 'getex');
     if (typeof expiresAtMs === 'string') return reply.error(expiresAtMs);
     const changes = options.unit !== undefined || options.persists;
@@ -95,7 +107,7 @@ const strlen: Row = {
   syntax: 'key',
   run(call): void {
     const { reply, view } = call;
-    reply.integer(lookUpKey(call, 1) ? view.valueEnd - view.valueStart : 0);
+    reply.integer(lookUpString(call, 1) ? view.valueEnd - view.valueStart : 0);
   },
 };
 
@@ -109,7 +121,7 @@ const digest: Row = {
   syntax: 'key',
   needsFeature: CONDITIONS,
   run(call): void {
-    call.reply.value(lookUpKey(call, 1) ? digestOf(call.view) : null);
+    call.reply.value(lookUpString(call, 1) ? digestOf(call.view) : null);
   },
 };
 
@@ -137,7 +149,7 @@ const mget: Row = {
     reply.array(args.count - 1);
     let isSized = false;
     for (let at = 1; at < args.count; at += 1) {
-      if (!lookUpKey(call, at)) {
+      if (!lookUpKey(call, at) || view.type !== STRING) {
         reply.null();
         continue;
       }
@@ -157,7 +169,7 @@ function sizeFrom(call: Call, first: number): number {
   let bytes = 0;
   for (let at = first; at < args.count && bytes <= MAX_REPLY_BYTES; at += 1) {
     bytes += ELEMENT_BYTES;
-    if (readKey(call, at)) bytes += view.valueEnd - view.valueStart;
+    if (readKey(call, at) && view.type === STRING) bytes += view.valueEnd - view.valueStart;
   }
   return bytes;
 }

@@ -1,7 +1,8 @@
 /** LCS key1 key2 [LEN] [IDX] [MINMATCHLEN n] [WITHMATCHLEN]. */
+import { STRING } from '@torc/base/record/value-type';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { lookUpValue } from '../key-access.ts';
+import { lookUpValue, readKey } from '../key-access.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
 import { commonSubsequence, type CommonSubsequence, lcsCells, MAX_LCS_CELLS } from './longest-subsequence.ts';
@@ -26,6 +27,9 @@ export const lcs: Row = {
     const { reply } = call;
     const asked = parse(call);
     if (typeof asked === 'string') return reply.error(asked);
+    if (call.reads === undefined && [1, 2].some((arg) => readKey(call, arg) && call.view.type !== STRING)) {
+      return reply.error('ERR The specified keys must contain string values');
+    }
     const a = lookUpValue(call, 1) ?? new Uint8Array(0);
     const b = lookUpValue(call, 2) ?? new Uint8Array(0);
     if (lcsCells(a, b) > MAX_LCS_CELLS) {

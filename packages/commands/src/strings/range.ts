@@ -1,7 +1,7 @@
 /** GETRANGE, SETRANGE and APPEND: parts of a value. */
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
-import { lookUpKey } from '../key-access.ts';
+import { lookUpString } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
@@ -87,7 +87,7 @@ function answerRange(call: Call): void {
   const first = call.int64(2);
   const last = call.int64(3);
   if (first === undefined || last === undefined) return reply.error(NOT_AN_INTEGER);
-  if (!lookUpKey(call, 1)) return reply.bulk(view.bytes, 0, 0);
+  if (!lookUpString(call, 1)) return reply.bulk(view.bytes, 0, 0);
   const length = view.valueEnd - view.valueStart;
   if (first < 0 && last < 0 && first > last) return reply.bulk(view.bytes, 0, 0);
   let from = clampToSafe(first);

@@ -2,11 +2,11 @@
 import { copyBytes } from '@torc/base/bytes';
 import { STRING } from '@torc/base/record/value-type';
 import type { Call } from '../call.ts';
-import { readKey, requireSizes, writeKey } from '../key-access.ts';
+import { readString, requireSizes, writeKey } from '../key-access.ts';
 
 /** Reads the key in argument 1, and returns the length of its value, or 0 if it has none. */
 export function readLength(call: Call): number {
-  return readKey(call, 1) ? storedLength(call) : 0;
+  return readString(call, 1) ? storedLength(call) : 0;
 }
 
 /** A copy of the value that was just read, padded with zeros to `length`. */

@@ -6,6 +6,7 @@ import { equalBytes, latin1Text } from '@torc/base/bytes';
 import { hexBytes, hexText, idText } from '@torc/base/hex';
 import { encodeVector } from '@torc/base/record/vector-codec';
 import { askedLevel, askedMet } from '../routing/levels.ts';
+import { requireString } from '../key-access.ts';
 import type { Row } from '../table/row.ts';
 import { dotText, memberNames, recordHere } from './records.ts';
 
@@ -25,6 +26,7 @@ const torcGet: Row = {
     const level = askedLevel(call, 2, call.args.count - (met === undefined ? 0 : 1));
     if (typeof level === 'object') return reply.error(level.problem);
     const record = recordHere(call);
+    requireString(call.view);
     const live = node.live(db, record);
     reply.array((met === undefined ? 1 : 2) + live.length);
     if (met !== undefined) reply.text(met);
@@ -40,7 +42,7 @@ const torcSiblings: Row = {
   group: 'string',
   since: '0.1.0',
   summary:
-    'Returns all versions of a key, newest first. Each has its dot (node and timestamp), value (nil for a tombstone), expiry in ms and write ID.',
+    'Returns all versions of a key, newest first. Each has its dot (node and timestamp), value (nil for a tombstone or a collection), expiry in ms and write ID.',
   syntax: 'key [LEVEL level]',
   optionsAt: 2,
   run(call): void {
@@ -49,10 +51,10 @@ const torcSiblings: Row = {
     if (typeof level === 'object') return reply.error(level.problem);
     const siblings = recordHere(call)?.siblings ?? [];
     reply.array(siblings.length);
-    for (const { dot, value, tombstone, expiresAtMs = 0, id } of siblings) {
+    for (const { dot, value, tombstone, type, expiresAtMs = 0, id } of siblings) {
       reply.value([
         dotText(node, dot),
-        tombstone === true ? null : value,
+        tombstone === true || type !== undefined ? null : value,
         expiresAtMs,
         id === undefined ? '' : idText(id),
       ]);

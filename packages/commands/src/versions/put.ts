@@ -1,4 +1,5 @@
 /** TORC.PUT key value [CONTEXT hex] [ID id] [LEVEL level] [EX s | PX ms | EXAT s | PXAT ms] [MET]. */
+import { STRING } from '@torc/base/record/value-type';
 import { CodecError } from '@torc/base/errors';
 import { hexBytes } from '@torc/base/hex';
 import type { Level } from '@torc/base/level';
@@ -9,7 +10,7 @@ import { highestStamp, type VersionVector } from '@torc/base/record/version-vect
 import { SKEW_MS } from '@torc/node/peers/receive-message';
 import { argText, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { waitForWrite } from '../key-access.ts';
+import { readKey, waitForWrite } from '../key-access.ts';
 import { notifyIfNew, notifySet, reportsNewKeys } from '../pubsub/notify.ts';
 import { askedMet, possibleLevelOf } from '../routing/levels.ts';
 import type { Row } from '../table/row.ts';
@@ -36,7 +37,9 @@ export const torcPut: Row = {
     const met = askedMet(call, 3);
     const options = readOptions(call, args.count - (met === undefined ? 0 : 1));
     if ('problem' in options) return reply.error(options.problem);
-    const { context, expiresAtMs, id } = options;
+    const { expiresAtMs, id } = options;
+    // A collection cannot stay as a sibling of a string, so it is replaced whatever the client has seen.
+    const context = options.context !== undefined && holdsCollection(call) ? undefined : options.context;
     next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, expiresAtMs).named(id);
     if (reportsNewKeys(call)) notifyIfNew(call, 1);
     keyspace.write(db, args.bytes, args.starts[1] as number, args.ends[1] as number, next, context);
@@ -54,6 +57,10 @@ export const torcPut: Row = {
     call.heldBy(reply, [actor]);
   },
 };
+
+function holdsCollection(call: Call): boolean {
+  return readKey(call, 1) && call.view.type !== STRING;
+}
 
 interface Options {
   /** Unix time in ms, or 0 for no expiry. */

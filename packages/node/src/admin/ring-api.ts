@@ -1,4 +1,5 @@
 /** The server's interface to the ring: scans, members and key locations. Commands with keys use `LeaderApi` instead. */
+import type { ValueType } from '@torc/base/record/value-type';
 import type { Clock } from '@torc/base/ports/clock';
 import { levelText, LevelError, parseLevel, type Level } from '@torc/base/level';
 import { quiescedOf } from '@torc/cluster/topology/out-of-service';
@@ -113,8 +114,9 @@ export class RingApi {
     count: number,
     level: Level,
     isWanted?: (position: number) => boolean,
+    type?: ValueType,
   ): Promise<ScannedKeys | Rejected> {
-    return this.#member.scans.page({ bucket, cursor, count, level, isWanted, deadlineMs: this.#deadlineMs() });
+    return this.#member.scans.page({ bucket, cursor, count, level, isWanted, type, deadlineMs: this.#deadlineMs() });
   }
 
   /** Describes a key's partition, each replica's record, and the result of a read at this level. */

@@ -7,6 +7,7 @@
  * leader could roll back.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
+import { winnerType } from '@torc/base/record/single';
 import { arcOf } from '@torc/cluster/ring/doubling';
 import type { Engine } from '@torc/storage/engine';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
@@ -34,7 +35,7 @@ const PAUSE_EVERY = 512;
 
 const NOT_HERE = refused('not-replica', 'this node cannot serve the partition at the moment');
 
-export type KeysAsk = Extract<Ask, { kind: 'list-keys' }>;
+export type KeysAsk = Extract<Ask, { kind: 'list-keys' | 'list-typed-keys' }>;
 
 /** The members of `TorcNode` that are needed to list its keys. */
 interface ScannedNode {
@@ -136,7 +137,8 @@ async function walkPage({ clock, cursors, node }: ScanParts, ask: KeysAsk, deadl
         if (records > 0 && walk.key.position !== position && isFull()) return listed(firstCursor(walk.key.position));
         position = walk.key.position;
         const cursor = cursors.of(walk.key);
-        if (cursor >= first && cursor < page.next && node.isLive(walk)) page.add(cursor, walk.place().key);
+        const hasType = ask.kind === 'list-keys' || ask.type === winnerType(walk.recordBytes, walk.recordStart);
+        if (cursor >= first && cursor < page.next && hasType && node.isLive(walk)) page.add(cursor, walk.place().key);
         records += 1;
         if (records % PAUSE_EVERY !== 0) continue;
         if (page.length > 2 * PEER_LIMITS.pageEntries)

@@ -8,6 +8,8 @@
  * The cursor is the entire state of a scan, so any node can serve any page.
  */
 import type { Level } from '@torc/base/level';
+import { COLLECTIONS } from '@torc/base/ports/transport';
+import { STRING, type ValueType } from '@torc/base/record/value-type';
 import { EngineKey } from '@torc/storage/key';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { PositionRange } from '@torc/wire/peer/messages';
@@ -43,6 +45,8 @@ export interface ScanOperation {
   readonly level: Level;
   /** Filters keys by ring position. It must return the same result for all positions of a partition. */
   readonly isWanted?: ((position: number) => boolean) | undefined;
+  /** Filters keys by the type of their value. */
+  readonly type?: ValueType | undefined;
   readonly deadlineMs: number;
 }
 
@@ -78,6 +82,9 @@ export class RingScan {
   constructor(parts: ScanParts & { readonly peers: Peers }) {
     this.#parts = parts;
     parts.peers.handlers.onRequest('list-keys', (_from, request, deadlineMs) => listKeys(parts, request, deadlineMs));
+    parts.peers.handlers.onRequest('list-typed-keys', (_from, request, deadlineMs) =>
+      listKeys(parts, request, deadlineMs),
+    );
   }
 
   async page(operation: ScanOperation): Promise<ScannedKeys | Rejected> {
@@ -128,7 +135,7 @@ export class RingScan {
   }
 
   async #round(operation: ScanOperation, partitions: number, attempt: number): Promise<Page> {
-    const { bucket, count, cursor, deadlineMs, isWanted } = operation;
+    const { bucket, count, cursor, isWanted } = operation;
     const { cursors, leaders } = this.#parts;
     const shares = new Map<string, Source & { readonly ranges: PositionRange[] }>();
     let from = Math.floor(cursor / PLACES);
@@ -148,7 +155,7 @@ export class RingScan {
     const pages = await Promise.all(
       [...shares.values()].map(({ actor, fromCopy, ranges }) => {
         const place = Math.max(0, cursor - firstCursor(ranges[0]?.from ?? 0));
-        return this.#list(actor, { kind: 'list-keys', bucket, fromCopy, place, limit, ranges }, deadlineMs);
+        return this.#listOfType(actor, { kind: 'list-keys', bucket, fromCopy, place, limit, ranges }, operation);
       }),
     );
     const next = Math.min(firstCursor(from), ...pages.map((page) => page.next));
@@ -179,6 +186,20 @@ export class RingScan {
     const others = reachableReplicas(this.#parts, replicas).filter((actor) => actor !== ring.actor);
     const copies = leaders.hasCopy(partition) ? [ring.actor, ...others] : others;
     return { actor: copies[attempt % copies.length] ?? NOBODY, fromCopy };
+  }
+
+  #listOfType(actor: number, ask: KeysAsk, operation: ScanOperation): Promise<Page> {
+    const { type, deadlineMs } = operation;
+    const { peers, ring } = this.#parts;
+    if (type === undefined) return this.#list(actor, ask, deadlineMs);
+    if (actor === ring.actor || peers.hasFeature(actor, COLLECTIONS)) {
+      return this.#list(actor, { ...ask, kind: 'list-typed-keys', type }, deadlineMs);
+    }
+    // A release without collections has only strings. A node that is not connected yet may turn out to have them.
+    return this.#list(actor, ask, deadlineMs).then((page) => {
+      if (peers.hasFeature(actor, COLLECTIONS)) return this.#listOfType(actor, ask, operation);
+      return type === STRING ? page : { ...page, keys: [] };
+    });
   }
 
   /** If the node does not reply, the result is an empty page that ends where it began. */

@@ -5,6 +5,8 @@
  * starts right after the last key of the previous page. A key that exists during the whole scan is therefore returned
  * exactly once. A key that is added or deleted during the scan may or may not be returned.
  */
+import { winnerType } from '@torc/base/record/single';
+import type { ValueType } from '@torc/base/record/value-type';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { positionRange } from './ranges.ts';
@@ -42,7 +44,7 @@ export interface KeyWalkOptions {
 export type KeyWalkEnd = { readonly nextPosition: number } | { readonly place: ScanPlace } | undefined;
 
 /** Called for each live key, whose bytes are valid only during the call. Return `true` to end the page. */
-export type KeyVisit = (key: EngineKey) => boolean;
+export type KeyVisit = (key: EngineKey, type: ValueType) => boolean;
 
 export async function walkKeys(
   engine: Engine,
@@ -62,7 +64,7 @@ export async function walkKeys(
       const { position } = walk.key;
       if (seen >= most && position !== last) return { nextPosition: position };
       last = position;
-      const wantsNoMore = isLive(walk) && visit(walk.key);
+      const wantsNoMore = isLive(walk) && visit(walk.key, winnerType(walk.recordBytes, walk.recordStart));
       seen += 1;
       if (wantsNoMore || seen >= most + EXTRA_RECORDS) return { place: walk.place() };
       if (seen % PAUSE_EVERY === 0) await engine.pause();

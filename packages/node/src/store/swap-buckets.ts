@@ -7,8 +7,12 @@
  * 2. The keys to swap are listed beforehand, while other commands keep running. The list has the keys of a durable
  *    snapshot, plus all keys written since that snapshot.
  */
+import { ByteRange } from '@torc/base/byte-range';
 import { Refusal } from '@torc/base/errors';
 import { winnerIsLive, winnerValueBytes } from '@torc/base/record/single';
+import { type CollectionType, STRING, type ValueType } from '@torc/base/record/value-type';
+import type { Collection } from '@torc/collections/collection';
+import { copyPages } from '@torc/collections/copy';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
@@ -39,6 +43,8 @@ type Pair<T> = readonly [T, T];
 interface Value {
   readonly bytes: Uint8Array;
   readonly expiresAtMs: number;
+  readonly type: ValueType;
+  readonly collection: Collection | undefined;
 }
 
 /**
@@ -106,25 +112,31 @@ function exchange({ engine, recordStore }: SwapParts, pairs: readonly Pair<Engin
     recordStore.requireSizes(keyBytes, valueBytes, valueBytes);
     bytes += keyBytes + valueBytes;
     if (bytes > MAX_BYTES) throw tooLarge();
-    return { bytes: view.bytes.slice(view.valueStart, view.valueEnd), expiresAtMs: view.expiresAtMs };
+    const { expiresAtMs, type } = view;
+    const collection = type === STRING ? undefined : recordStore.collection(key, view);
+    return { bytes: view.bytes.slice(view.valueStart, view.valueEnd), expiresAtMs, type, collection };
   };
   const write = (key: EngineKey, value: Value | undefined): void => {
-    if (value === undefined) next.deletion();
-    else next.value(value.bytes, 0, value.bytes.length, value.expiresAtMs).fromStored(value.bytes.length);
-    recordStore.write(key, next);
+    if (value === undefined) return writes.write(key, next.deletion());
+    const { bytes: head, collection, expiresAtMs, type } = value;
+    if (collection === undefined)
+      return writes.write(key, next.value(head, 0, head.length, expiresAtMs).fromStored(head.length));
+    // Pages lie in the page bucket of their database, so they are copied. The write set limits their total size.
+    const shape = { type: type as CollectionType, emptyHead: ByteRange.of(head), expiresAtMs };
+    for (const steps = copyPages(collection, writes.newCollection(key, shape)); steps.next().done !== true; );
   };
   recordStore.prepare();
+  const writes = recordStore.writeSet();
   const found = pairs
     .map(([left, right]) => ({ left, right, leftValue: read(left), rightValue: read(right) }))
     .filter(({ leftValue, rightValue }) => (leftValue ?? rightValue) !== undefined);
   if (found.length === 0) return pendingBatch;
   engine.admit(false);
-  recordStore.withRoom(() => {
-    for (const { left, right, leftValue, rightValue } of found) {
-      write(left, rightValue);
-      write(right, leftValue);
-    }
-  });
+  for (const { left, right, leftValue, rightValue } of found) {
+    write(left, rightValue);
+    write(right, leftValue);
+  }
+  writes.apply();
   return engine.openBatch;
 }
 

@@ -179,8 +179,8 @@ export class WriteSet implements PageReader, PageEditor {
     return new Collection(new CollectionStore(this, this, { key, type, expiresAtMs, isNew: false }), head, false);
   }
 
-  newCollection(key: EngineKey, { type, emptyHead }: Shape): Collection {
-    return new Collection(new CollectionStore(this, this, { key, type, expiresAtMs: 0, isNew: true }), emptyHead, true);
+  newCollection(key: EngineKey, { type, emptyHead, expiresAtMs = 0 }: Shape): Collection {
+    return new Collection(new CollectionStore(this, this, { key, type, expiresAtMs, isNew: true }), emptyHead, true);
   }
 
   get treeSizes(): TreeSizes {

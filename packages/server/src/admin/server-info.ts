@@ -65,6 +65,8 @@ export interface ServerInfo extends CommandServer, Clients {
   readonly access: ClientAccess;
   readonly stats: CommandStats;
   readonly pauses: ClientPause;
+  /** The encoding thresholds that CONFIG SET has changed. They have no effect. */
+  readonly encodingThresholds: Map<string, number>;
   readonly monitors: Monitors;
   readonly saves: Saves;
   /** Adds and removes members. Absent on an embedded node. */

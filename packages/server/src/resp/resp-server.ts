@@ -188,6 +188,7 @@ export class RespServer implements NodeListener, ConnectionHost {
       access: options.access ?? openToAll(clock),
       stats: new CommandStats(clock, () => node.wallMs()),
       pauses: new ClientPause(() => clock.monotonicMs()),
+      encodingThresholds: new Map(),
       monitors: new Monitors({ clock, command: MONITOR, outputOf: ({ id }) => this.#monitorOutput(id) }),
       saves: savesOf(node, options),
       scanCursors: new ScanCursors(node.identity.boot),

@@ -133,6 +133,7 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   lead: [18, envelope],
   run: [19, envelope],
   'list-keys': [20, struct({ ...request, bucket: u16, fromCopy: flag, place: u32, limit, ranges })],
+  'list-typed-keys': [150, struct({ ...request, bucket: u16, fromCopy: flag, place: u32, limit, ranges, type: u16 })],
   'listed-keys': [21, struct({ ...reply, next: u53, keys: list(key, 'pageEntries') })],
   fetch: [22, struct({ ...request, bucket: u16, key })],
   fetched: [23, struct({ ...reply, record: optional(blob('recordBytes')) })],

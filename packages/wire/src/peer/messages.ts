@@ -60,6 +60,13 @@ export interface ListKeys extends Request {
   readonly ranges: readonly PositionRange[];
 }
 
+/** Like `list-keys`, for the keys of one type. It is sent only to nodes with the feature `collections`. */
+export interface ListTypedKeys extends Omit<ListKeys, 'kind'> {
+  readonly kind: 'list-typed-keys';
+  /** The type's number in a record (u16). */
+  readonly type: number;
+}
+
 export interface ListedKeys extends Reply {
   readonly kind: 'listed-keys';
   /** The scan cursor (u53) at which the next page starts. It is 0 if all the requested ranges have been listed. */
@@ -278,6 +285,7 @@ export type PeerMessage =
   | Beat
   | GossipEnvelope
   | ListKeys
+  | ListTypedKeys
   | ListedKeys
   | Greet
   | Greeted

@@ -1,5 +1,7 @@
 /** MEMORY: memory statistics. */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
+import { estimatePageBytes } from '@torc/commands/keys/page-bytes';
+import { openAnyCollection } from '@torc/commands/collection-access';
 import { readKey } from '@torc/commands/key-access';
 import type { AdminContainer } from '../server-info.ts';
 import { dataInMemoryBytes } from './info-sections.ts';
@@ -71,9 +73,11 @@ export const memory: AdminContainer = {
           if (samples < 0) return reply.error(SYNTAX_ERROR);
         }
         if (!readKey(call, 2)) return reply.null();
-        reply.integer(
-          (args.ends[2] as number) - (args.starts[2] as number) + view.valueEnd - view.valueStart + RECORD_BYTES,
-        );
+        const keyBytes = (args.ends[2] as number) - (args.starts[2] as number);
+        const recordBytes = keyBytes + view.valueEnd - view.valueStart + RECORD_BYTES;
+        // Without a leader, only the head of a collection is available.
+        const collection = call.keyspace.mayBeStale ? undefined : openAnyCollection(call, 2);
+        reply.integer(recordBytes + (collection === undefined ? 0 : estimatePageBytes(collection)));
       },
     },
   },

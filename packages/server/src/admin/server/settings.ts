@@ -26,6 +26,38 @@ const BUSY_THRESHOLD: Omit<Setting, 'name'> = {
   change: { least: 0, most: Number.MAX_SAFE_INTEGER, set: (info, value) => (info.node.holds.busyMs = value) },
 };
 
+/**
+ * Redis's thresholds for its compact encodings, with their defaults. Programs and test suites set them, so they can be
+ * set and read, but they have no effect. Each `listpack` setting also has its older name with `ziplist`.
+ */
+const ENCODING_THRESHOLDS = {
+  'hash-max-listpack-entries': 128,
+  'hash-max-listpack-value': 64,
+  'hll-sparse-max-bytes': 3000,
+  'list-compress-depth': 0,
+  'list-max-listpack-size': -2,
+  'set-max-intset-entries': 512,
+  'set-max-listpack-entries': 128,
+  'set-max-listpack-value': 64,
+  'stream-node-max-bytes': 4096,
+  'stream-node-max-entries': 100,
+  'zset-max-listpack-entries': 128,
+  'zset-max-listpack-value': 64,
+};
+
+const THRESHOLD_SETTINGS = Object.entries(ENCODING_THRESHOLDS).flatMap(([name, byDefault]): Setting[] => {
+  const names = /^(hash|list|zset)-max/.test(name) ? [name, name.replace('listpack', 'ziplist')] : [name];
+  const setting: Omit<Setting, 'name'> = {
+    value: (info) => info.encodingThresholds.get(name) ?? byDefault,
+    change: {
+      least: byDefault < 0 ? -(2 ** 31) : 0,
+      most: Number.MAX_SAFE_INTEGER,
+      set: (info, value) => info.encodingThresholds.set(name, value),
+    },
+  };
+  return names.map((one) => ({ name: one, ...setting }));
+});
+
 export const SETTINGS: readonly Setting[] = [
   { name: 'aclfile', value: (info) => info.access.users.aclFile ?? '' },
   {
@@ -85,4 +117,5 @@ export const SETTINGS: readonly Setting[] = [
   },
   { name: 'timeout', value: () => 0, isFixed: true },
   { name: 'tls-port', value: (info) => info.tlsPort ?? 0 },
+  ...THRESHOLD_SETTINGS,
 ];

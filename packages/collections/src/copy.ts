@@ -1,0 +1,39 @@
+/** Gives a collection's contents to another key. */
+import { copyWords } from '@torc/base/bytes';
+import type { Collection } from './collection.ts';
+import { OWNER_PAGE } from './pages/page-store.ts';
+import type { Span } from './pages/span.ts';
+
+/** The longest key with which an owner page can be changed by a splice. */
+const MAX_OWNER_KEY_BYTES = 60_000;
+
+/**
+ * Copies the pages of `source` to a new collection that starts from the same head. The pages keep their numbers under
+ * a new identity, so none of their bytes changes. Yields after each page.
+ */
+export function* copyPages(source: Collection, target: Collection): Generator<void, void, void> {
+  const { head } = target;
+  const old = source.head.identity;
+  if (old === undefined) return void head.splice(0, 0, 0);
+  const identity = { ...head.store.identify(), seed0: old.seed0, seed1: old.seed1 };
+  head.setIdentity(identity);
+  for (const number of source.pages()) {
+    const page = source.head.readPage(number);
+    const copy = head.store.create(identity, number, page.length);
+    copyWords(page.words, page.start, page.end, copy.words, copy.start);
+    yield;
+  }
+}
+
+/**
+ * Makes the owner page name another key, to which the caller then moves the head. Returns false, and changes nothing,
+ * if a key is too long for that.
+ */
+export function changeOwner({ head }: Collection, key: Span): boolean {
+  const page = head.readPage(OWNER_PAGE);
+  if (Math.max(page.length, key.length) > MAX_OWNER_KEY_BYTES) return false;
+  const draft = head.editPage(OWNER_PAGE, page);
+  const at = draft.splice(1, page.length - 1, key.length);
+  key.copyTo(draft.journal.bytes, draft.journal.words, at);
+  return true;
+}

@@ -1,0 +1,21 @@
+/** Estimates the size of a collection's pages from a sample of its entries, for MEMORY USAGE. */
+import type { Collection } from '@torc/collections/collection';
+import { LEAF_SLOT_BYTES } from '@torc/collections/tree/node';
+
+const SAMPLES = 8;
+
+/** Detached pages, which the collector will free, are not counted. */
+export function estimatePageBytes(collection: Collection): number {
+  if (collection.head.identity === undefined) return 0;
+  let bytes = 0;
+  for (let index = 0; index < collection.head.treeCount - 1; index += 1) {
+    const tree = collection.tree(index);
+    const cursor = tree.cursor();
+    const samples = Math.min(SAMPLES, tree.count);
+    for (let sample = 0; sample < samples; sample += 1) {
+      cursor.seekRank(Math.floor((sample * tree.count) / samples));
+      bytes += ((LEAF_SLOT_BYTES + cursor.key().length + cursor.value().length) * tree.count) / samples;
+    }
+  }
+  return Math.round(bytes);
+}
