@@ -86,6 +86,8 @@ export class Call<Server extends CommandServer = CommandServer> {
   failure: unknown;
   /** Whether another node forwarded the command to this one, the leader of its keys. */
   isForwarded = false;
+  /** Whether a blocking command runs again after its client has waited. */
+  isWoken = false;
   /** The partition to which a forwarded command, or a script on the fast path, was routed. */
   partition = 0;
   /** Present if a forwarded command or transaction runs scripts. */

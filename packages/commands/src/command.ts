@@ -8,6 +8,7 @@ import type { RingApi } from '@torc/node/admin/ring-api';
 import type { EngineKey } from '@torc/storage/key';
 import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
 import type { CommandArgs } from './args.ts';
+import type { Blocking } from './blocking/blocking.ts';
 import type { Call, CommandServer } from './call.ts';
 import type { Render } from './render.ts';
 import type { RingAccess } from './ring-access.ts';
@@ -171,6 +172,8 @@ export interface CommandCode<Server extends CommandServer> {
   readonly mayQueue?: ((call: Call<Server>) => boolean) | undefined;
   /** Runs the command again over many event-loop turns, after `run` has thrown `RUNS_LONG`. */
   readonly runLong?: ((call: Call<Server>) => Promise<Prepared>) | undefined;
+  /** Makes the client wait if `run` finds nothing. */
+  readonly blocking?: Blocking | undefined;
   /** A cleanup hook. It is called when the command has thrown an exception that was converted to an error reply. */
   readonly failed?: ((call: Call<Server>) => void) | undefined;
   /**

@@ -18,6 +18,7 @@ import { RENAME_ROWS } from './keys/rename.ts';
 import { scan } from './keys/scan.ts';
 import { swapdb } from './keys/swapdb.ts';
 import { TTL_ROWS } from './keys/ttl.ts';
+import { LIST_ROWS } from './lists/list-rows.ts';
 import { PUBLISH_ROWS } from './pubsub/publish.ts';
 import { pubsub } from './pubsub/pubsub.ts';
 import { EVAL_ROWS } from './scripting/eval.ts';
@@ -42,6 +43,7 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...family('bitmap', [...BIT_ROWS, ...BITFIELD_ROWS, bitop]),
   ...family('generic', [...DEL_ROWS, ...EXPIRE_ROWS, ...RENAME_ROWS, ...TTL_ROWS, object]),
   ...family('generic', [...FLUSH_ROWS, ...KEYS_ROWS, scan, swapdb]),
+  ...family('list', LIST_ROWS),
   ...family('transactions', [...EXEC_ROWS, ...WATCH_ROWS]),
   ...family('pubsub', [...PUBLISH_ROWS, pubsub]),
   ...family('scripting', [...EVAL_ROWS, functionCommand, script]),

@@ -148,6 +148,7 @@ function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]
     begin: row.begin,
     mayQueue: row.mayQueue,
     runLong: row.runLong,
+    blocking: row.blocking,
     failed: row.failed,
     places: row.places,
     onRing: row.onRing,

@@ -1,0 +1,54 @@
+/** LSET and LTRIM. */
+import { ELEMENTS, LIST_SHAPE, removeElements } from '@torc/collections/types/list';
+import { deleteIfEmpty, elementSpan, openCollection } from '../collection-access.ts';
+import { notify } from '../pubsub/notify.ts';
+import { OK_REPLY, type Row } from '../table/row.ts';
+import { integerAt } from './list-args.ts';
+import { cursorAt, rangeOf } from './read.ts';
+
+const lset: Row = {
+  name: 'lset',
+  since: '1.0.0',
+  summary: 'Replaces the element at an index of a list.',
+  complexity: 'O(log N)',
+  syntax: 'key index:integer element',
+  writes: true,
+  flags: ['denyoom'],
+  keySpecs: [{ flags: ['RW', 'update'] }],
+  replyIfChanged: OK_REPLY,
+  run(call): void {
+    const list = openCollection(call, 1, LIST_SHAPE);
+    if (list === undefined) return call.reply.error('ERR no such key');
+    const cursor = cursorAt(list, integerAt(call, 2));
+    if (cursor === undefined) return call.reply.error('ERR index out of range');
+    cursor.replace(elementSpan(call, 3));
+    notify(call, 'lset', 1);
+    call.reply.ok();
+  },
+};
+
+const ltrim: Row = {
+  name: 'ltrim',
+  since: '1.0.0',
+  summary: 'Removes the elements of a list that are not between two indexes.',
+  complexity: 'O(log N)',
+  syntax: 'key start:integer stop:integer',
+  writes: true,
+  keySpecs: [{ flags: ['RW', 'delete'] }],
+  replyIfChanged: OK_REPLY,
+  run(call): void {
+    const start = integerAt(call, 2);
+    const stop = integerAt(call, 3);
+    const list = openCollection(call, 1, LIST_SHAPE);
+    if (list === undefined) return call.reply.ok();
+    const length = list.tree(ELEMENTS).count;
+    const { first, count } = rangeOf(length, start, stop);
+    removeElements(list, 'right', length - first - count);
+    removeElements(list, 'left', first);
+    notify(call, 'ltrim', 1);
+    deleteIfEmpty(call, 1, list);
+    call.reply.ok();
+  },
+};
+
+export const EDIT_ROWS: readonly Row[] = [lset, ltrim];

@@ -1,0 +1,140 @@
+/** LPOP, RPOP and LMPOP, and their blocking forms. */
+import { LIST } from '@torc/base/record/value-type';
+import type { Collection } from '@torc/collections/collection';
+import { ELEMENTS, LIST_SHAPE, type ListEnd, removeElements } from '@torc/collections/types/list';
+import { SYNTAX_ERROR } from '../args.ts';
+import { blocksOnCountedKeys, blocksOnKeys } from '../blocking/blocking.ts';
+import { timeoutAt } from '../blocking/timeout.ts';
+import type { Call } from '../call.ts';
+import { argSpan, deleteIfEmpty, openCollection, replySpan } from '../collection-access.ts';
+import { CommandAborted, wrongArity } from '../errors.ts';
+import { notify } from '../pubsub/notify.ts';
+import { type Steps, sliced } from '../slicing/sliced.ts';
+import type { Row } from '../table/row.ts';
+import { countAt, endAt } from './list-args.ts';
+import { replyElements } from './read.ts';
+
+const TAKES = ['RW', 'access', 'delete'];
+
+/** Removes elements that the command has already read, and deletes the key if none remain. */
+export function finishPop(call: Call, arg: number, list: Collection, end: ListEnd, count: number): void {
+  removeElements(list, end, count);
+  notify(call, end === 'left' ? 'lpop' : 'rpop', arg);
+  deleteIfEmpty(call, arg, list);
+}
+
+function popOne(call: Call, arg: number, list: Collection, end: ListEnd): void {
+  const elements = list.tree(ELEMENTS);
+  const cursor = elements.cursor();
+  cursor.seekRank(end === 'left' ? 0 : elements.count - 1);
+  replySpan(call.reply, cursor.value());
+  finishPop(call, arg, list, end, 1);
+}
+
+function* popMany(call: Call, arg: number, list: Collection, end: ListEnd, maxCount: number): Steps {
+  const length = list.tree(ELEMENTS).count;
+  const count = Math.min(maxCount, length);
+  yield* replyElements(call, list, end === 'left' ? 0 : length - 1, count, end === 'left');
+  if (count > 0) finishPop(call, arg, list, end, count);
+}
+
+function popRow(name: string, end: ListEnd): Row {
+  return {
+    name,
+    since: '1.0.0',
+    summary: `Removes and returns elements from the ${end} end of a list.`,
+    complexity: 'O(log N + M) for M elements',
+    syntax: 'key [count:integer]',
+    writes: true,
+    flags: ['fast'],
+    keySpecs: [{ flags: TAKES }],
+    ...sliced(function* (call) {
+      const { args, reply } = call;
+      if (args.count > 3) return reply.error(wrongArity({ name }));
+      const count = args.count === 3 ? countAt(call, 2, 0, 'ERR value is out of range, must be positive') : undefined;
+      const list = openCollection(call, 1, LIST_SHAPE);
+      if (list === undefined) return count === undefined ? reply.null() : reply.nullArray();
+      if (count === undefined) popOne(call, 1, list, end);
+      else yield* popMany(call, 1, list, end, count);
+    }),
+  };
+}
+
+function blockingPopRow(name: string, end: ListEnd): Row {
+  return {
+    name,
+    since: '2.0.0',
+    summary: `Removes and returns the ${end}most element of the first list that has one, or waits for one.`,
+    complexity: 'O(K + log N) for K keys',
+    syntax: 'key ... timeout:double',
+    writes: true,
+    flags: ['noscript', 'blocking'],
+    keySpecs: [{ flags: TAKES, last: -2 }],
+    blocking: blocksOnKeys(LIST),
+    run(call): void {
+      const { args, reply } = call;
+      timeoutAt(args, args.count - 1);
+      for (let arg = 1; arg < args.count - 1; arg += 1) {
+        const list = openCollection(call, arg, LIST_SHAPE);
+        if (list === undefined) continue;
+        reply.array(2);
+        replySpan(reply, argSpan(call, arg));
+        return popOne(call, arg, list, end);
+      }
+      reply.nullArray();
+    },
+  };
+}
+
+/** Runs LMPOP or BLMPOP. `numkeysAt` is the index of the argument that counts the keys. */
+function* popFromFirst(call: Call, numkeysAt: number, timeoutArg?: number): Steps {
+  const { args, reply } = call;
+  const endArg = numkeysAt + 1 + countAt(call, numkeysAt, 1, 'ERR numkeys should be greater than 0');
+  if (endArg >= args.count) throw new CommandAborted(SYNTAX_ERROR);
+  const end = endAt(call, endArg);
+  const hasCount = endArg + 2 < args.count && call.isWord(endArg + 1, 'count');
+  const count = hasCount ? countAt(call, endArg + 2, 1, 'ERR count should be greater than 0') : 1;
+  if (args.count !== endArg + (hasCount ? 3 : 1)) throw new CommandAborted(SYNTAX_ERROR);
+  if (timeoutArg !== undefined) timeoutAt(args, timeoutArg);
+  for (let arg = numkeysAt + 1; arg < endArg; arg += 1) {
+    const list = openCollection(call, arg, LIST_SHAPE);
+    if (list === undefined) continue;
+    reply.array(2);
+    replySpan(reply, argSpan(call, arg));
+    return yield* popMany(call, arg, list, end, count);
+  }
+  reply.nullArray();
+}
+
+const lmpop: Row = {
+  name: 'lmpop',
+  since: '7.0.0',
+  summary: 'Removes and returns elements from the first list that has any.',
+  complexity: 'O(K + log N + M) for K keys and M elements',
+  syntax: 'numkeys:integer key ... <LEFT | RIGHT> [COUNT count:integer]',
+  writes: true,
+  keySpecs: [{ flags: TAKES, countAt: 1 }],
+  ...sliced((call) => popFromFirst(call, 1)),
+};
+
+const blmpop: Row = {
+  name: 'blmpop',
+  since: '7.0.0',
+  summary: 'Removes and returns elements from the first list that has any, or waits for some.',
+  complexity: 'O(K + log N + M) for K keys and M elements',
+  syntax: 'timeout:double numkeys:integer key ... <LEFT | RIGHT> [COUNT count:integer]',
+  writes: true,
+  flags: ['blocking'],
+  keySpecs: [{ flags: TAKES, countAt: 2 }],
+  blocking: blocksOnCountedKeys(LIST),
+  ...sliced((call) => popFromFirst(call, 2, 1)),
+};
+
+export const POP_ROWS: readonly Row[] = [
+  popRow('lpop', 'left'),
+  popRow('rpop', 'right'),
+  blockingPopRow('blpop', 'left'),
+  blockingPopRow('brpop', 'right'),
+  lmpop,
+  blmpop,
+];

@@ -1,0 +1,32 @@
+/** LPUSH, RPUSH, LPUSHX and RPUSHX. */
+import { ELEMENTS, LIST_SHAPE, type ListEnd, pushElement } from '@torc/collections/types/list';
+import { elementSpan, notifyChange, openCollection, openOrCreate } from '../collection-access.ts';
+import type { Row } from '../table/row.ts';
+
+function pushRow(name: string, since: string, end: ListEnd, creates: boolean): Row {
+  const event = end === 'left' ? 'lpush' : 'rpush';
+  return {
+    name,
+    since,
+    summary: `Adds elements at the ${end} end of a list${creates ? '' : ', if the list exists'}.`,
+    complexity: 'O(log N) for each element',
+    syntax: 'key element ...',
+    writes: true,
+    flags: ['denyoom', 'fast'],
+    keySpecs: [{ flags: ['RW', 'insert'] }],
+    run(call): void {
+      const list = creates ? openOrCreate(call, 1, LIST_SHAPE) : openCollection(call, 1, LIST_SHAPE);
+      if (list === undefined) return call.reply.integer(0);
+      for (let arg = 2; arg < call.args.count; arg += 1) pushElement(list, end, elementSpan(call, arg));
+      notifyChange(call, event, 1, list);
+      call.reply.integer(list.tree(ELEMENTS).count);
+    },
+  };
+}
+
+export const PUSH_ROWS: readonly Row[] = [
+  pushRow('lpush', '1.0.0', 'left', true),
+  pushRow('rpush', '1.0.0', 'right', true),
+  pushRow('lpushx', '2.2.0', 'left', false),
+  pushRow('rpushx', '2.2.0', 'right', false),
+];

@@ -1,0 +1,94 @@
+/** LLEN, LINDEX and LRANGE. */
+import type { Collection } from '@torc/collections/collection';
+import type { Cursor } from '@torc/collections/tree/cursor';
+import { ELEMENTS, LIST_SHAPE } from '@torc/collections/types/list';
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import type { Call } from '../call.ts';
+import { lookUpCollection, replySpan } from '../collection-access.ts';
+import { type Steps, sliced } from '../slicing/sliced.ts';
+import type { Row } from '../table/row.ts';
+import { ELEMENTS_PER_STEP, integerAt } from './list-args.ts';
+
+/** Returns a cursor at an element, or `undefined` if there is none. A negative index counts from the right end. */
+export function cursorAt(list: Collection, index: number): Cursor | undefined {
+  const elements = list.tree(ELEMENTS);
+  const rank = index < 0 ? elements.count + index : index;
+  if (rank < 0 || rank >= elements.count) return undefined;
+  const cursor = elements.cursor();
+  cursor.seekRank(rank);
+  return cursor;
+}
+
+/** Converts the inclusive indexes of LRANGE and LTRIM into ranks. */
+export function rangeOf(length: number, start: number, stop: number): { first: number; count: number } {
+  const first = Math.min(length, start < 0 ? Math.max(0, length + start) : start);
+  const last = stop < 0 ? length + stop : Math.min(stop, length - 1);
+  return { first, count: Math.max(0, last - first + 1) };
+}
+
+/** Replies with an array of `count` elements, starting at rank `first`. */
+export function* replyElements(call: Call, list: Collection, first: number, count: number, isForward: boolean): Steps {
+  call.reply.array(count);
+  const cursor = list.tree(ELEMENTS).cursor();
+  if (count > 0) cursor.seekRank(first);
+  for (let left = count; left > 0; left -= ELEMENTS_PER_STEP) {
+    if (left < count) yield;
+    replyStep(call.reply, cursor, left, isForward);
+  }
+}
+
+/** Does not move beyond the last of the `left` elements, because that could read another page. */
+function replyStep(reply: ReplyBuffer, cursor: Cursor, left: number, isForward: boolean): void {
+  for (let done = 1; done <= ELEMENTS_PER_STEP; done += 1) {
+    replySpan(reply, cursor.value());
+    if (done === left) return;
+    if (isForward) cursor.next();
+    else cursor.previous();
+  }
+}
+
+const llen: Row = {
+  name: 'llen',
+  since: '1.0.0',
+  summary: 'Returns the length of a list.',
+  syntax: 'key',
+  flags: ['readonly', 'fast'],
+  keySpecs: [{ flags: ['RO'] }],
+  run: (call) => call.reply.integer(lookUpCollection(call, 1, LIST_SHAPE)?.tree(ELEMENTS).count ?? 0),
+};
+
+const lindex: Row = {
+  name: 'lindex',
+  since: '1.0.0',
+  summary: 'Returns the element at an index of a list.',
+  complexity: 'O(log N)',
+  syntax: 'key index:integer',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'] }],
+  run(call): void {
+    const list = lookUpCollection(call, 1, LIST_SHAPE);
+    const cursor = list && cursorAt(list, integerAt(call, 2));
+    if (cursor === undefined) call.reply.null();
+    else replySpan(call.reply, cursor.value());
+  },
+};
+
+const lrange: Row = {
+  name: 'lrange',
+  since: '1.0.0',
+  summary: 'Returns the elements of a list between two indexes.',
+  complexity: 'O(log N + M) for M elements',
+  syntax: 'key start:integer stop:integer',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'] }],
+  ...sliced(function* (call) {
+    const start = integerAt(call, 2);
+    const stop = integerAt(call, 3);
+    const list = lookUpCollection(call, 1, LIST_SHAPE);
+    if (list === undefined) return call.reply.array(0);
+    const { first, count } = rangeOf(list.tree(ELEMENTS).count, start, stop);
+    yield* replyElements(call, list, first, count, true);
+  }),
+};
+
+export const READ_ROWS: readonly Row[] = [llen, lindex, lrange];

@@ -1,0 +1,163 @@
+/** LPOS, LINSERT and LREM, which search a list for an element. The last two write only the leaves that change. */
+import type { Collection } from '@torc/collections/collection';
+import { EMPTY, type Span } from '@torc/collections/pages/span';
+import { ELEMENTS, LIST_SHAPE } from '@torc/collections/types/list';
+import { SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { argSpan, deleteIfEmpty, elementSpan, lookUpCollection, openCollection } from '../collection-access.ts';
+import { CommandAborted } from '../errors.ts';
+import { notify } from '../pubsub/notify.ts';
+import { type Steps, sliced } from '../slicing/sliced.ts';
+import type { Row } from '../table/row.ts';
+import { countAt, ELEMENTS_PER_STEP, integerAt } from './list-args.ts';
+
+const ZERO_RANK =
+  "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list";
+
+/** The size of the shortest integer in a reply. */
+const MIN_INTEGER_BYTES = 4;
+
+/** Walks a list from one end, and finds the elements that equal a given one. */
+class Search {
+  /** The rank of the element that `next` has found. */
+  rank: number;
+  readonly #list: Collection;
+  readonly #element: Span;
+  readonly #direction: 1 | -1;
+  /** The number of elements that may still be compared. */
+  #left: number;
+  #compared = 0;
+
+  constructor(list: Collection, element: Span, isForward: boolean, maxLength = Infinity) {
+    const length = list.tree(ELEMENTS).count;
+    this.#list = list;
+    this.#element = element;
+    this.#direction = isForward ? 1 : -1;
+    this.#left = Math.min(length, maxLength);
+    this.rank = isForward ? -1 : length;
+  }
+
+  /** Moves to the next match, and returns whether there is one. */
+  *next(): Steps<boolean> {
+    while (this.#left > 0) {
+      if (this.#compared >= ELEMENTS_PER_STEP) {
+        this.#compared = 0;
+        yield;
+      }
+      if (this.#step()) return true;
+    }
+    return false;
+  }
+
+  removeMatch(): void {
+    this.#list.tree(ELEMENTS).removeRange(this.rank, 1);
+    if (this.#direction === 1) this.rank -= 1;
+  }
+
+  #step(): boolean {
+    const cursor = this.#list.tree(ELEMENTS).cursor();
+    cursor.seekRank(this.rank + this.#direction);
+    for (;;) {
+      this.rank += this.#direction;
+      this.#left -= 1;
+      this.#compared += 1;
+      if (cursor.value().equals(this.#element)) return true;
+      if (this.#left === 0 || this.#compared === ELEMENTS_PER_STEP) return false;
+      if (this.#direction === 1) cursor.next();
+      else cursor.previous();
+    }
+  }
+}
+
+interface PositionOptions {
+  rank: number;
+  count: number | undefined;
+  maxLength: number;
+}
+
+function positionOptions(call: Call): PositionOptions {
+  const options: PositionOptions = { rank: 1, count: undefined, maxLength: 0 };
+  for (let arg = 3; arg < call.args.count; arg += 2) {
+    if (arg + 1 === call.args.count) throw new CommandAborted(SYNTAX_ERROR);
+    if (call.isWord(arg, 'rank')) options.rank = integerAt(call, arg + 1);
+    else if (call.isWord(arg, 'count')) options.count = countAt(call, arg + 1, 0, "ERR COUNT can't be negative");
+    else if (call.isWord(arg, 'maxlen')) options.maxLength = countAt(call, arg + 1, 0, "ERR MAXLEN can't be negative");
+    else throw new CommandAborted(SYNTAX_ERROR);
+    if (options.rank === 0) throw new CommandAborted(ZERO_RANK);
+  }
+  return options;
+}
+
+const lpos: Row = {
+  name: 'lpos',
+  since: '6.0.6',
+  summary: 'Returns the indexes at which a list has an element.',
+  complexity: 'O(N)',
+  syntax: 'key element [RANK rank:integer] [COUNT num-matches:integer] [MAXLEN len:integer]',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'] }],
+  ...sliced(function* (call) {
+    const { reply } = call;
+    const { rank, count, maxLength } = positionOptions(call);
+    const list = lookUpCollection(call, 1, LIST_SHAPE);
+    const search = list && new Search(list, argSpan(call, 2), rank > 0, maxLength || Infinity);
+    const wanted = count === 0 ? Infinity : (count ?? 1);
+    const found: number[] = [];
+    for (let matches = 1; search !== undefined && found.length < wanted && (yield* search.next()); matches += 1) {
+      if (matches < Math.abs(rank)) continue;
+      found.push(search.rank);
+      // The limit on replies also bounds this array.
+      reply.reserveValues(found.length * MIN_INTEGER_BYTES);
+    }
+    reply.value(count === undefined ? (found[0] ?? null) : found);
+  }),
+};
+
+const linsert: Row = {
+  name: 'linsert',
+  since: '2.2.0',
+  summary: 'Inserts an element before or after the first occurrence of another.',
+  complexity: 'O(N)',
+  syntax: 'key <BEFORE | AFTER> pivot element',
+  writes: true,
+  flags: ['denyoom'],
+  keySpecs: [{ flags: ['RW', 'insert'] }],
+  ...sliced(function* (call) {
+    const isAfter = call.isWord(2, 'after');
+    if (!isAfter && !call.isWord(2, 'before')) return call.reply.error(SYNTAX_ERROR);
+    const list = openCollection(call, 1, LIST_SHAPE);
+    if (list === undefined) return call.reply.integer(0);
+    const search = new Search(list, argSpan(call, 3), true);
+    if (!(yield* search.next())) return call.reply.integer(-1);
+    const elements = list.tree(ELEMENTS);
+    elements.insertAt(search.rank + Number(isAfter), EMPTY, elementSpan(call, 4));
+    notify(call, 'linsert', 1);
+    call.reply.integer(elements.count);
+  }),
+};
+
+const lrem: Row = {
+  name: 'lrem',
+  since: '1.0.0',
+  summary: 'Removes occurrences of an element from a list.',
+  complexity: 'O(N + M log N) for M removals',
+  syntax: 'key count:integer element',
+  writes: true,
+  keySpecs: [{ flags: ['RW', 'delete'] }],
+  ...sliced(function* (call) {
+    const count = integerAt(call, 2);
+    const list = openCollection(call, 1, LIST_SHAPE);
+    if (list === undefined) return call.reply.integer(0);
+    const search = new Search(list, argSpan(call, 3), count >= 0);
+    const wanted = Math.abs(count) || Infinity;
+    let removed = 0;
+    for (; removed < wanted && (yield* search.next()); removed += 1) search.removeMatch();
+    if (removed > 0) {
+      notify(call, 'lrem', 1);
+      deleteIfEmpty(call, 1, list);
+    }
+    call.reply.integer(removed);
+  }),
+};
+
+export const SEARCH_ROWS: readonly Row[] = [lpos, linsert, lrem];
