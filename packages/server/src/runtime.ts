@@ -35,6 +35,8 @@ export interface NodeRuntimeOptions {
   readonly salvage?: boolean;
   /** Overrides of the default engine options. */
   readonly engine?: Partial<EngineOptions>;
+  /** The page sizes of collections, for tests. */
+  readonly treeSizes?: NodeOptions['treeSizes'];
 }
 
 export class NodeRuntime {
@@ -186,6 +188,7 @@ function nodeOptions({
   maxValueBytes,
   engine = {},
   eventClasses = 0,
+  treeSizes,
 }: NodeRuntimeOptions): NodeOptions {
   const { limits } = DEFAULT_NODE_OPTIONS;
   return {
@@ -193,5 +196,6 @@ function nodeOptions({
     engine: { ...DEFAULT_NODE_OPTIONS.engine, ...engine, salvage },
     limits: { ...limits, valueBytes: Math.min(maxValueBytes ?? limits.valueBytes, MAX_VALUE_BYTES) },
     eventClasses,
+    ...(treeSizes && { treeSizes }),
   };
 }

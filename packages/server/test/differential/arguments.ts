@@ -5,6 +5,8 @@
  */
 import type { Command } from '@torc/commands/command';
 import { parseSyntax, type SyntaxArgument } from '@torc/commands/table/syntax';
+import { makeSuiteCommand } from './collections/suite-command.ts';
+import { suiteOf } from './collections/suites.ts';
 import type { Seeded } from './random.ts';
 
 export const KEYS = ['a', 'b', 'c', '{t}1', '{t}2', '', 'k\0\r\n\xff', 'n', '__proto__'];
@@ -70,6 +72,8 @@ const COMPARISONS = / \| IFD?(EQ|NE) [a-z-]+/g;
 
 /** Generates a random command, including its name, for this entry of the command table. */
 export function makeCommand(row: Command, random: Seeded): Buffer[] {
+  const suite = suiteOf(row.name);
+  if (suite !== undefined) return makeSuiteCommand(row, suite, random).map((arg) => Buffer.from(arg, 'latin1'));
   const words = row.name.split('|');
   const args = words.map((word) => inSomeCase(word, random));
   for (const argument of parseSyntax(row.syntax.replaceAll(COMPARISONS, '')))

@@ -1,5 +1,6 @@
 /** Tracks how often each command was compared, and how often its reply was not an error. */
 import { COMMANDS } from '../../src/admin/server-commands.ts';
+import { suiteOf } from './collections/suites.ts';
 
 export class Coverage {
   readonly #compared = new Map<string, number>();
@@ -16,15 +17,15 @@ export class Coverage {
     return total;
   }
 
-  /** Returns the names of all commands and subcommands in the command table. */
+  /** Returns the names of all commands and subcommands in the command table, except those of a `Suite`. */
   static rows(): string[] {
-    return COMMANDS.rows.flatMap(({ name, subcommands }) => [name, ...(subcommands ?? []).map((row) => row.name)]);
+    return COMMANDS.rows
+      .flatMap(({ name, subcommands }) => [name, ...(subcommands ?? []).map((row) => row.name)])
+      .filter((name) => suiteOf(name) === undefined);
   }
 
   /** Returns the commands that were never compared, and those that only returned errors and are not in `onlyErrors`. */
-  missing(onlyErrors: ReadonlySet<string>): string[] {
-    return Coverage.rows().filter(
-      (name) => !this.#compared.has(name) || !(this.#answered.has(name) || onlyErrors.has(name)),
-    );
+  missing(onlyErrors: ReadonlySet<string>, names: readonly string[] = Coverage.rows()): string[] {
+    return names.filter((name) => !this.#compared.has(name) || !(this.#answered.has(name) || onlyErrors.has(name)));
   }
 }

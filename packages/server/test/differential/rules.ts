@@ -2,14 +2,9 @@
  * Exceptions to the byte-for-byte comparison of replies. Each rule covers an intended difference, or a value on which
  * no two servers can agree, such as the time.
  */
-import { line, shape, type ReplyTree } from './reply-tree.ts';
-
-export interface Rule {
-  /** The reason for the difference, in one sentence. */
-  readonly why: string;
-  /** Returns whether the difference is acceptable. Called only for replies whose bytes differ. */
-  allows(torc: ReplyTree, redis: ReplyTree, sent: readonly string[]): boolean;
-}
+import { isNewer, SUITES } from './collections/suites.ts';
+import { line, type ReplyTree } from './reply-tree.ts';
+import { type Rule, sameKind, sameShape, UNORDERED } from './rule.ts';
 
 /**
  * The tolerance for replies that depend on the time. On a busy machine, the two servers may run a command seconds
@@ -31,25 +26,12 @@ const SAME_SPAN: Rule = {
     torc.kind === ':' && redis.kind === ':' && sent.some((word) => ['gt', 'lt'].includes(word.toLowerCase())),
 };
 
-const sameShape = (why: string): Rule => ({ why, allows: (torc, redis) => shape(torc) === shape(redis) });
-const sameKind = (why: string): Rule => ({ why, allows: (torc, redis) => torc.kind === redis.kind });
-
 const HELP = sameKind('the text lists the subcommands that Torc supports');
-
-const UNORDERED: Rule = {
-  why: 'the order of the results differs',
-  allows: (torc, redis) =>
-    torc.kind === redis.kind && line({ ...torc, parts: sorted(torc) }) === line({ ...redis, parts: sorted(redis) }),
-};
 
 const NO_ACL_FILE: Rule = {
   why: 'without an ACL file, the error message explains how to configure one in Torc',
   allows: (torc, redis) => torc.text?.split('.')[0] === redis.text?.split('.')[0],
 };
-
-function sorted({ parts }: ReplyTree): ReplyTree[] {
-  return [...parts].sort((a, b) => (line(a) < line(b) ? -1 : 1));
-}
 
 /** The rules, keyed by command name. */
 export const RULES: ReadonlyMap<string, Rule> = new Map([
@@ -150,6 +132,7 @@ export const RULES: ReadonlyMap<string, Rule> = new Map([
     'function',
     'cluster',
   ].map((name): [string, Rule] => [`${name}|help`, HELP]),
+  ...SUITES.flatMap(({ rules = {} }) => Object.entries(rules)),
 ]);
 
 function withoutOwn({ parts, ...rest }: ReplyTree): string {
@@ -189,7 +172,7 @@ export const ONLY_TORC: ReadonlyMap<string, string> = new Map([
   ['client|no-touch', 'added in Redis 7.2'],
 ]);
 
-/** Whether the command, or the container command that it belongs to, is in `ONLY_TORC`. */
+/** Whether the command, or the container command that it belongs to, is in `ONLY_TORC` or newer than 7.0. */
 export function isOnlyTorc(name: string): boolean {
-  return ONLY_TORC.has(name) || ONLY_TORC.has(name.split('|')[0] as string);
+  return ONLY_TORC.has(name) || ONLY_TORC.has(name.split('|')[0] as string) || isNewer(name);
 }

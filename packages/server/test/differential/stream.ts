@@ -2,6 +2,7 @@
 import type { Command } from '@torc/commands/command';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { KEYS, makeCommand } from './arguments.ts';
+import { suiteOf } from './collections/suites.ts';
 import type { Coverage } from './coverage.ts';
 import { Pair } from './pair.ts';
 import { Seeded } from './random.ts';
@@ -53,10 +54,10 @@ export interface StreamOptions {
   readonly goesOn: boolean;
 }
 
-/** All commands that may appear in a random stream. */
+/** All commands that may appear in a random stream. Commands on collections have their own, in `collections`. */
 export const STREAMED: readonly Command[] = COMMANDS.rows
   .flatMap((row) => row.subcommands ?? [row])
-  .filter(({ name }) => !SCRIPTED.has(name) && !isOnlyTorc(name));
+  .filter(({ name }) => !SCRIPTED.has(name) && !isOnlyTorc(name) && suiteOf(name) === undefined);
 
 /** Runs a stream of random commands, and returns a description of each difference found. */
 export async function runStream(options: StreamOptions): Promise<string[]> {

@@ -46,7 +46,10 @@ export class LedNode implements AsyncDisposable {
 
   /** Starts member `number` of the cluster described by `beside`. Each member leads a share of the partitions. */
   static async start(
-    options: Pick<ServeOptions, 'dataDirectory' | 'debugCommand' | 'engine' | 'maxValueBytes' | 'latencyBudgetMs'> &
+    options: Pick<
+      ServeOptions,
+      'dataDirectory' | 'debugCommand' | 'engine' | 'maxValueBytes' | 'latencyBudgetMs' | 'treeSizes'
+    > &
       Pick<RespServerOptions, 'table'>,
     beside: Beside = new Beside(1),
     number = 1,

@@ -5,6 +5,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { ServeOptions } from '../../src/server.ts';
 import { Beside, LedNode } from './led-node.ts';
 
 export class LedRing implements AsyncDisposable {
@@ -16,7 +17,7 @@ export class LedRing implements AsyncDisposable {
     this.#folder = folder;
   }
 
-  static async start(options: { readonly latencyBudgetMs?: number } = {}): Promise<LedRing> {
+  static async start(options: Pick<ServeOptions, 'latencyBudgetMs' | 'treeSizes'> = {}): Promise<LedRing> {
     const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
     const beside = new Beside(3);
     const nodes = await Promise.all(

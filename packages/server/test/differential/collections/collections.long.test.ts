@@ -1,0 +1,97 @@
+/**
+ * Compares the commands on collections with redis-server: with default, tiny and cold pages, and on a ring of three.
+ *
+ * `TORC_DIFFERENTIAL_GROUPS=hash,set` selects suites, and `TORC_DIFFERENTIAL_SETUPS=tiny` selects setups. `TORC_SEED`
+ * repeats a run, and `TORC_DIFFERENTIAL_COMMANDS` sets its length.
+ */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { TINY_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { LedRing } from '../../support/led-ring.ts';
+import { LoneNode } from '../../support/lone-node.ts';
+import { Coverage } from '../coverage.ts';
+import { RedisProcess, redisServerMissing } from '../redis-process.ts';
+import { runSuite, type SuiteRunOptions } from './suite-run.ts';
+import { rowsOf, SUITES } from './suites.ts';
+
+type Servers = AsyncDisposable & Pick<SuiteRunOptions, 'torcPorts' | 'beforeBatch'>;
+
+interface Setup {
+  readonly name: string;
+  readonly protocol: 2 | 3;
+  /** The number of calls for each command of a suite. */
+  readonly callsEach: number;
+  start(): Promise<Servers>;
+}
+
+const TINY = { treeSizes: TINY_TREE_SIZES };
+
+const SETUPS: readonly Setup[] = [
+  { name: 'default', protocol: 3, callsEach: 60, start: () => lone({}, false) },
+  { name: 'tiny', protocol: 2, callsEach: 80, start: () => lone(TINY, false) },
+  { name: 'cold', protocol: 3, callsEach: 15, start: () => lone(TINY, true) },
+  { name: 'ring', protocol: 2, callsEach: 15, start: ring },
+];
+
+async function lone(settings: Partial<typeof TINY>, isCold: boolean): Promise<Servers> {
+  const node = await LoneNode.start(settings);
+  const servers = { torcPorts: [node.port], [Symbol.asyncDispose]: () => node[Symbol.asyncDispose]() };
+  return isCold ? { ...servers, beforeBatch: () => node.evict() } : servers;
+}
+
+async function ring(): Promise<Servers> {
+  const led = await LedRing.start(TINY);
+  return { torcPorts: led.nodes.map(({ port }) => port), [Symbol.asyncDispose]: () => led[Symbol.asyncDispose]() };
+}
+
+function isSelected(variable: string, name: string): boolean {
+  return process.env[variable]?.split(',').includes(name) ?? true;
+}
+
+const seed = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 1e9));
+const suites = SUITES.filter(
+  (suite) => isSelected('TORC_DIFFERENTIAL_GROUPS', suite.group) && rowsOf(suite).length > 0,
+);
+const setups = SETUPS.filter(({ name }) => isSelected('TORC_DIFFERENTIAL_SETUPS', name));
+
+describe('Torc and redis-server treat collections alike', { skip: torcOnly || redisServerMissing }, () => {
+  const coverage = new Coverage();
+  let redis: RedisProcess;
+  before(async () => {
+    // Redis checks the timeouts of blocked clients `hz` times a second.
+    redis = await RedisProcess.start('--hz', '500');
+  });
+  after(() => redis[Symbol.asyncDispose]());
+
+  for (const setup of setups) {
+    describe(`${setup.name}, RESP${setup.protocol}`, () => {
+      let servers: Servers;
+      before(async () => {
+        servers = await setup.start();
+      });
+      after(() => servers[Symbol.asyncDispose]());
+
+      for (const suite of suites) {
+        const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? setup.callsEach * rowsOf(suite).length);
+        test(`${suite.group}: ${commands} commands, seed ${seed}`, () =>
+          runSuite({
+            ...servers,
+            suite,
+            redisPort: redis.port,
+            protocol: setup.protocol,
+            seed,
+            stream: SETUPS.indexOf(setup),
+            commands,
+            coverage,
+            comparesEvents: servers.torcPorts.length === 1,
+          }));
+      }
+    });
+  }
+
+  test('every command succeeded at least once', { skip: setups.length < SETUPS.length }, () => {
+    const names = suites.flatMap(rowsOf).map(({ name }) => name);
+    assert.deepEqual(coverage.missing(new Set(), names), []);
+  });
+});

@@ -1,0 +1,36 @@
+/** Describes how to generate and compare the commands of one data type. All text is Latin-1, one character a byte. */
+import type { Command, CommandGroup } from '@torc/commands/command';
+import type { SyntaxArgument } from '@torc/commands/table/syntax';
+import type { ReplyTree } from '../reply-tree.ts';
+import type { Rule } from '../rule.ts';
+import type { Draw } from './draw.ts';
+
+export type Words = readonly string[];
+
+export interface Suite {
+  /** The suite compares the commands of this group. `TORC_DIFFERENTIAL_GROUPS` selects suites by it. */
+  readonly group: CommandGroup;
+  /** The reply of TYPE for the suite's keys. */
+  readonly type: string;
+  /** Commands of other groups that belong to this suite, and are left out of the streams of string commands. */
+  readonly owns?: Words;
+  /** Commands of other groups that are also sent. */
+  readonly borrows?: Words;
+  /** Commands that are never generated, because another test compares them. */
+  readonly omits?: Words;
+  /** Returns a command that adds elements to a key. */
+  grow(key: string, draw: Draw): Words;
+  /** Returns the commands that read all of a key's data. */
+  dump(key: string): readonly Words[];
+  /** Returns the value of one argument of a command's syntax, or `undefined` for the default. */
+  value?(argument: SyntaxArgument, draw: Draw, row: Command): string | undefined;
+  /** Generates all arguments after the name, for commands whose syntax says too little. */
+  readonly calls?: Readonly<Record<string, (draw: Draw) => Words>>;
+  /** The accepted differences, by command. They also apply inside MULTI and scripts, and to `dump`. */
+  readonly rules?: Readonly<Record<string, Rule>>;
+  /**
+   * For writes with a random effect: returns commands for both servers that make their data equal again. Such a write
+   * is the last of its batch, and is never in MULTI or a script.
+   */
+  readonly reconcile?: Readonly<Record<string, (sent: Words, torc: ReplyTree, redis: ReplyTree) => readonly Words[]>>;
+}

@@ -1,0 +1,47 @@
+/** The suites of all data types, and the commands that belong to each. */
+import type { Command } from '@torc/commands/command';
+import { COMMANDS } from '../../../src/admin/server-commands.ts';
+import { keysOf, STRING_KEY } from './draw.ts';
+import type { Suite } from './suite.ts';
+import { GENERIC } from './types/generic.ts';
+import { GEO } from './types/geo.ts';
+import { HASH } from './types/hash.ts';
+import { HYPERLOGLOG } from './types/hyperloglog.ts';
+import { LIST } from './types/list.ts';
+import { SET } from './types/set.ts';
+import { SORTED_SET } from './types/sorted-set.ts';
+import { STREAM } from './types/stream.ts';
+
+/** The suites that have keys of their own. */
+export const TYPED_SUITES: readonly Suite[] = [HASH, LIST, SET, SORTED_SET, STREAM, GEO, HYPERLOGLOG];
+export const SUITES: readonly Suite[] = [...TYPED_SUITES, GENERIC];
+export const ALL_KEYS: readonly string[] = [...TYPED_SUITES.flatMap(({ group }) => keysOf(group)), STRING_KEY];
+
+export function ownKeys(suite: Suite): readonly string[] {
+  return suite === GENERIC ? ALL_KEYS : keysOf(suite.group);
+}
+
+/** Returns the suite that is responsible for a command or subcommand. */
+export function suiteOf(name: string): Suite | undefined {
+  const group = (COMMANDS.full(name) ?? COMMANDS.named(name))?.group;
+  return SUITES.find(({ owns }) => owns?.includes(name)) ?? TYPED_SUITES.find((suite) => suite.group === group);
+}
+
+/** Whether this is a command of a suite that Redis 7.0 lacks. */
+export function isNewer(name: string): boolean {
+  const since = (COMMANDS.full(name) ?? COMMANDS.named(name))?.since ?? '';
+  return suiteOf(name) !== undefined && Number.parseFloat(since) > 7;
+}
+
+/** Returns the commands that a suite generates. */
+export function rowsOf(suite: Suite): Command[] {
+  return COMMANDS.rows
+    .flatMap((row) => row.subcommands ?? [row])
+    .filter(({ name }) => suiteOf(name) === suite || suite.borrows?.includes(name) === true)
+    .filter(({ name }) => !isNewer(name) && !name.endsWith('|help') && suite.omits?.includes(name) !== true);
+}
+
+/** Returns the table's entry for a call. */
+export function rowOf([name = '', sub = '']: readonly string[]): Command | undefined {
+  return COMMANDS.full(`${name}|${sub}`.toLowerCase()) ?? COMMANDS.named(name.toLowerCase());
+}
