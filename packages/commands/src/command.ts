@@ -133,6 +133,8 @@ export interface Prepared {
   /** `result` is the value of the command's asynchronous `begin` step. If that step threw, `failure` is the error. */
   readonly result?: unknown;
   readonly failure?: Error;
+  /** How often a page of a collection has been loaded for this command. */
+  readonly pageLoads?: number;
   /**
    * The result of `runLong`, which is called instead of `run`. It returns false, and changes nothing, if the command
    * must be executed from the start.

@@ -7,20 +7,23 @@
  * 2. A multi-key command buffers its writes in a write set, so it changes all of its keys or none. So does a command
  *    that changes a collection. A command on one string needs no buffer, because it reads first and writes only once.
  * 3. If a command needs a disk read, it is abandoned without side effects. Its keys are loaded asynchronously, and it
- *    runs again. The second attempt uses blocking reads for any data that is still not in memory.
+ *    runs again. The second attempt uses blocking reads for any data that is still not in memory. Pages of
+ *    collections are found one level at a time, so a command may load up to eight before it blocks.
  * 4. The messages and keyspace events of a command share the fate of its writes (`pubsub/outbox.ts`).
  * 5. A script that runs long is also abandoned, and runs again in a worker (`scripting/long-run.ts`). Commands for its
- *    keys wait meanwhile.
+ *    keys wait meanwhile. So is a command on a large collection (`slicing/long-command.ts`).
  */
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { Call } from './call.ts';
 import type { Command, Prepared } from './command.ts';
 import { CommandAborted, EXEC_ABORT, failureText } from './errors.ts';
-import { blockingHold, BUSY } from './held-keys.ts';
+import { blockingCommand, blockingHold, BUSY, KEY_IS_HELD } from './held-keys.ts';
 import { waitForWrite } from './key-access.ts';
 import { noteMultiSlotUse } from './routing/multi-slot-use.ts';
 import { RUNS_LONG } from './scripting/script-time.ts';
+import { runInSlices } from './slicing/long-command.ts';
+import { NEEDS_SLICES } from './slicing/sliced.ts';
 import { commandKeys, hasSeveralKeys } from './table/keys.ts';
 
 /**
@@ -29,10 +32,12 @@ import { commandKeys, hasSeveralKeys } from './table/keys.ts';
  */
 const MIN_FORESEEN_KEYS = 4;
 
+const MAX_PAGE_LOADS = 8;
+
 /** Says that the command has only waited, and must be executed from the start. */
 export const RETRY: Prepared = {};
 
-/** Says that a script on the fast path runs long. It has changed nothing, and must be forwarded instead. */
+/** Says that a script or command on the fast path runs long. It has changed nothing, and must be forwarded instead. */
 export const MUST_FORWARD: Prepared = {};
 
 /**
@@ -59,7 +64,7 @@ export function execute(
     if (call.session.outbox.size > 0) sendEvents(call);
     return undefined;
   } catch (error) {
-    if (error instanceof NeedsDisk) return loadKeys(call, commandKeys(command, call), keysAhead);
+    if (error instanceof NeedsDisk) return loadFor(call, command, 0, keysAhead);
     return continueLong(call, command, error);
   }
 }
@@ -85,15 +90,37 @@ export function loadKeys(
   return node.load(keys, keysAhead).then(loaded, loadFailed);
 }
 
-/** Returns a promise if a long script holds the command's keys, or if scripts have used up this event-loop turn. */
+/** Loads the keys of a command that has needed a disk read, and the page that it was looking for, if any. */
+function loadFor(
+  call: Call,
+  command: Command,
+  pageLoads: number,
+  keysAhead?: () => readonly EngineKey[],
+): Promise<Prepared> {
+  const page = call.node.takeMissedPage();
+  const keys = commandKeys(command, call);
+  const loading = loadKeys(call, page === undefined ? keys : [...keys, page], keysAhead);
+  const mayLoadAgain = command.opensCollections === true && pageLoads < MAX_PAGE_LOADS;
+  return mayLoadAgain ? loading.then(() => ({ pageLoads: pageLoads + 1 })) : loading;
+}
+
+/** Returns a promise if a long script or command holds the command's keys, or if scripts have used up this event-loop turn. */
 function waitForScripts(call: Call, command: Command): Promise<Prepared> | undefined {
   const hold = call.node.holds.any ? blockingHold(call, command) : undefined;
   if (hold?.isBusy === true) return Promise.resolve({ failure: new CommandAborted(BUSY) });
-  const wait = hold?.waited ?? (command.runLong === undefined ? undefined : call.server.scripts.time.nextTurn);
+  const wait =
+    hold?.waited ??
+    blockingCommand(call, command)?.ended ??
+    (command.runLong === undefined ? undefined : call.server.scripts.time.nextTurn);
   return wait?.then(() => RETRY);
 }
 
-function continueLong(call: Call, { runLong }: Command, error: unknown): Promise<Prepared> {
+function continueLong(call: Call, command: Command, error: unknown): Promise<Prepared> {
+  const { runLong } = command;
+  if (error === KEY_IS_HELD) return Promise.race(call.node.holds.commands.map(({ ended }) => ended)).then(() => RETRY);
+  if (error === NEEDS_SLICES) {
+    return call.ringHost === undefined || call.isForwarded ? runInSlices(call, command) : Promise.resolve(MUST_FORWARD);
+  }
   if (error !== RUNS_LONG || runLong === undefined) throw error;
   return call.localScriptAt === undefined ? runLong(call) : Promise.resolve(MUST_FORWARD);
 }
@@ -103,7 +130,7 @@ function run(call: Call, command: Command): void {
   try {
     if (command.writes) call.keyspace.prepare();
     if (!command.isSimple) noteMultiSlotUse(call, command);
-    if (command.opensCollections === true && command.writes) runInWriteSet(call, command);
+    if (command.opensCollections === true) runOnCollections(call, command);
     else if (command.isSimple || command.runsQueue === true || !hasSeveralKeys(command, call.args)) command.run(call);
     else runOnSeveralKeys(call, command);
   } catch (error) {
@@ -116,8 +143,8 @@ function sendEvents({ node, session, waitBatch }: Call): void {
   session.outbox.sendEvents(node.broker, waitBatch);
 }
 
-/** Runs a command that changes collections. One that only removes elements is admitted on a full disk, like DEL. */
-function runInWriteSet(call: Call, command: Command): void {
+/** A command that only removes elements is admitted on a full disk, like DEL. */
+function runOnCollections(call: Call, command: Command): void {
   if (command.needsRoom) call.node.engine.admit(false);
   runOnSeveralKeys(call, command);
 }
@@ -154,15 +181,17 @@ function foreseeKeys({ args, db, keyspace }: Call, { keys }: Command): boolean {
 }
 
 function runPrepared(call: Call, command: Command, prepared: Prepared): Promise<Prepared> | undefined {
-  const { result, failure, finish } = prepared;
+  const { result, failure, finish, pageLoads } = prepared;
   if (failure !== undefined) return failUnstarted(call, command, failure);
   if (finish !== undefined) return finishLong(call, command, finish);
   const wait = command.begin === undefined ? waitForScripts(call, command) : undefined;
   if (wait !== undefined) return wait;
   call.result = result;
   try {
-    call.node.withLoaded(() => run(call, command));
+    if (pageLoads === undefined) call.node.withLoaded(() => run(call, command));
+    else run(call, command);
   } catch (error) {
+    if (error instanceof NeedsDisk && pageLoads !== undefined) return loadFor(call, command, pageLoads);
     return continueLong(call, command, error);
   } finally {
     call.result = undefined;

@@ -1,10 +1,25 @@
-/** Decides whether a command must wait because a long script holds its keys. */
+/** Decides whether a command must wait because a long script or command holds its keys. */
+import type { CommandHold } from '@torc/node/store/command-hold';
 import type { KeyHold } from '@torc/node/store/key-holds';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { commandKeys, queuedCalls } from './table/keys.ts';
 
 export const BUSY = 'BUSY a script that has run for a long time holds these keys: wait, or end it with SCRIPT KILL';
+
+/** Thrown to abandon a script that would write a key which a long command holds. It runs again afterwards. */
+export const KEY_IS_HELD: Error = new Error('a long command holds a key of the script');
+
+/** Returns the hold of a long command that has read a key which this command may write. */
+export function blockingCommand(call: Call, command: Command): CommandHold | undefined {
+  const { keyspace, node } = call;
+  const { commands } = node.holds;
+  if (commands.length === 0 || keyspace !== node.keyspace || !(command.writes || command.runsQueue === true)) {
+    return undefined;
+  }
+  const keys = commandKeys(command, call);
+  return commands.find((hold) => keys.some((key) => hold.covers(key)));
+}
 
 export function blockingHold(call: Call, command: Command): KeyHold | undefined {
   const { db, keyspace, localScriptAt, node, ringHost, scriptContext } = call;

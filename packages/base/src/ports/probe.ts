@@ -94,6 +94,7 @@ export const PLANTED_BUGS = [
   'ring-replies-not-counted',
   'message-leaves-before-commit',
   'event-leaves-before-commit',
+  'build-sets-head-early',
   'script-runs-twice-after-failover',
   'killed-script-leaves-writes',
 ] as const;

@@ -23,7 +23,7 @@ const SPARE_BYTES = 512;
 export class Draft {
   readonly journal: Journal;
   /** The contents before the first splice. They must not change while the draft exists. */
-  readonly base: ByteRange;
+  base: ByteRange;
   /** The size after the last splice. */
   sizeBytes: number;
   /** The largest size before, between or after the splices. */
@@ -100,6 +100,16 @@ export class Draft {
     this.#unapplied = this.#first;
     this.#content = this.base;
     this.#capacityBytes = 0;
+  }
+
+  /** Makes a copy of the current contents the base, so that the draft survives when its journal is cleared. */
+  rebase(): void {
+    this.base = ByteRange.of(this.content().view().slice());
+    this.#content = this.base;
+    this.#capacityBytes = 0;
+    this.#first = this.#last = NONE;
+    this.spliceBytes = 0;
+    this.peakBytes = this.sizeBytes;
   }
 
   #count(removedBytes: number, insertedBytes: number): void {

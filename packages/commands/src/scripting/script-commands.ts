@@ -17,6 +17,7 @@ import type { Command } from '../command.ts';
 import { arityFits, subcommandOf } from '../dispatch.ts';
 import { CommandAborted, failureText } from '../errors.ts';
 import { executeUntimed } from '../execute.ts';
+import { blockingCommand, KEY_IS_HELD } from '../held-keys.ts';
 import { Session } from '../session.ts';
 import { commandKeys } from '../table/keys.ts';
 import type { CommandRequest } from './lua/bridge.ts';
@@ -125,6 +126,8 @@ export class ScriptCommands {
   #run(command: Command): void {
     const call = this.#call;
     this.#scope?.require(call, command);
+    const mayWait = call.node.holds.any && this.#outer.transactionScripts?.isRepeatable !== false;
+    if (mayWait && blockingCommand(call, command) !== undefined) throw KEY_IS_HELD;
     call.failure = undefined;
     executeUntimed(call, command);
     const { failure, keyspace } = call;

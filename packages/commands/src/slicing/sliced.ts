@@ -12,10 +12,26 @@ import type { Row } from '../table/row.ts';
 
 export type Steps<Result = void> = Generator<void, Result, void>;
 
+/** Thrown to abandon a command that must run in slices. `execute` then starts it again (`long-command.ts`). */
+export const NEEDS_SLICES: Error = new Error('the command must run again in slices');
+
+/** A command that reads more pages, or yields more often, runs in slices. */
+const MAX_INLINE_PAGES = 1024;
+const MAX_INLINE_YIELDS = 1024;
+
 export function sliced(steps: (call: Call) => Steps): Pick<Row, 'run'> {
-  return {
-    run(call): void {
-      for (const run = steps(call); run.next().done !== true; );
-    },
-  };
+  return { run: (call) => runSteps(call, steps(call)) };
+}
+
+/** Runs a generator as the last action of a command. Inside a transaction or a script, it always runs to its end. */
+export function runSteps(call: Call, steps: Steps): void {
+  if (call.deferSteps !== undefined) return call.deferSteps(steps);
+  const { node } = call;
+  const pagesBefore = node.pageLookups;
+  const maySlice = !call.isNested && !call.session.isScript && call.keyspace === node.keyspace;
+  for (let yields = 1; steps.next().done !== true; yields += 1) {
+    if (!maySlice) continue;
+    const isLong = yields > MAX_INLINE_YIELDS || node.pageLookups - pagesBefore > MAX_INLINE_PAGES;
+    if (isLong || (yields === 1 && node.probe.cruel('command-runs-long'))) throw NEEDS_SLICES;
+  }
 }

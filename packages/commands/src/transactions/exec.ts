@@ -9,6 +9,7 @@ import type { Call } from '../call.ts';
 import type { Command, Prepared } from '../command.ts';
 import { EXEC_ABORT, refusalReply } from '../errors.ts';
 import { executeNested } from '../execute.ts';
+import { KEY_IS_HELD } from '../held-keys.ts';
 import { waitForRead, waitForWrite } from '../key-access.ts';
 import { type LongRun, runLong } from '../scripting/long-run.ts';
 import { isRepeatable } from '../scripting/script-commands.ts';
@@ -105,7 +106,7 @@ function runAtomically(call: Call, transaction: Transaction<Command>): void {
     if (call.keyspace.atomically(() => runQueue(call, queue))) waitForWrite(call);
   } catch (error) {
     call.session.db = call.db;
-    if (error === RUNS_LONG) call.session.transaction = transaction;
+    if (error === RUNS_LONG || error === KEY_IS_HELD) call.session.transaction = transaction;
     if (!(error instanceof Refusal)) throw error;
     outbox.truncate(savepoint);
     call.reply.truncate(call.replyBegin);

@@ -8,7 +8,7 @@
  *    already have retried it elsewhere.
  * 4. A command that finds an expired value deletes it, and replies only when the deletion is committed. The value then
  *    stays deleted even if the next leader's clock is behind.
- * 5. A long script runs outside this class, on held keys. Its command is then executed again, and applies the script's
+ * 5. A long script or command runs outside this class, on held keys. It is then executed again, and applies its
  *    writes in one turn. Meanwhile the senders of waiting commands get reports, which extend their deadlines.
  */
 import { ByteRange } from '@torc/base/byte-range';
@@ -118,6 +118,22 @@ export class Execution {
     if (leadership?.canRun(partition) !== true || !this.#parts.routes.hasMajority(partition)) return 'not-leader';
     this.#parts.wake();
     return this.#expire(leadership, partition, key, cutoffMs) === false ? 'refused' : 'done';
+  }
+
+  /** Runs `work` and replicates its writes, without waiting for their commit. Returns false if it is not the leader. */
+  writeAside(partition: number, work: () => void): boolean {
+    const { copies, appends, routes } = this.#parts;
+    const leadership = this.#parts.leadership();
+    if (leadership?.canRun(partition) !== true || !routes.hasMajority(partition)) return false;
+    this.#parts.wake();
+    copies.begin();
+    try {
+      work();
+    } finally {
+      const changes = copies.written();
+      if (changes !== undefined) appends.wrote(copies.batch, leadership.wrote(partition, changes));
+    }
+    return true;
   }
 
   /** Call when the append that this command was waiting for is committed. */

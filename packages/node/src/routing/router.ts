@@ -219,6 +219,11 @@ export class Router implements LeaderApi, ReplicationObserver {
     return this.#execution.expire(partition, key, cutoffMs);
   }
 
+  /** See `Execution.writeAside`. */
+  writeAside(partition: number, work: () => void): boolean {
+    return this.#execution.writeAside(partition, work);
+  }
+
   onActivity(peer: number): void {
     this.#commands.heard(peer);
   }

@@ -42,11 +42,11 @@ export class Expirer {
 
   /**
    * Deletes the key's values that have expired at `cutoffMs`, if any. Returns false when the engine refuses the write,
-   * or a long script holds the key. Throws `NEEDS_LOAD` as `Engine.read` does, and nothing has changed then.
+   * or a long script or command holds the key. Throws `NEEDS_LOAD` as `Engine.read` does, and nothing has changed then.
    */
   expire(key: EngineKey, cutoffMs: number): boolean {
     const view = this.#view;
-    if (this.#holds.any && this.#holds.covering(key.bucket, key.position) !== undefined) return false;
+    if (this.#holds.isHeld(key.bucket, key.position)) return false;
     try {
       if (!this.#engine.readForWrite(key, view)) return true;
       if (siblingCount(view.bytes, view.start) > 1) this.#expireSiblings(key, cutoffMs);

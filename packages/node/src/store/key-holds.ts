@@ -8,8 +8,10 @@
  * 3. Time stands still for a hold, and held keys do not expire.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
+import type { Identity } from '@torc/collections/pages/page-store';
 import { type EngineKey, FIRST_SYSTEM_BUCKET } from '@torc/storage/key';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
+import { CommandHold } from './command-hold.ts';
 import { Keyspace } from './keyspace.ts';
 import type { RecordStore } from './record-store.ts';
 import { ValueCopier } from './views.ts';
@@ -44,11 +46,16 @@ export class KeyHolds {
   busyMs = 5000;
   /** The id stamps of the collections that long commands are building. They have pages, but no head yet. */
   readonly building: Set<number> = new Set();
+  /** The holds of commands that run in slices (`command-hold.ts`). `all`, `open` and `covering` concern only scripts. */
+  commands: readonly CommandHold[] = [];
+  /** Called for a collection that has pages, and that its command has stopped building. */
+  onAbandoned: (db: number, identity: Identity) => void = () => {};
   readonly #parts: HoldParts;
   readonly #open = new Set<KeyHold>();
   #isStopped = false;
-  readonly #onWrite = ({ bucket, position }: EngineKey): void => {
-    for (const hold of this.#open) if (hold.covers(bucket, position)) hold.close('outdated');
+  readonly #onWrite = (key: EngineKey): void => {
+    for (const hold of this.#open) if (hold.covers(key.bucket, key.position)) hold.close('outdated');
+    for (const hold of this.commands) if (hold.covers(key)) hold.close('outdated');
   };
 
   constructor(parts: HoldParts) {
@@ -61,17 +68,38 @@ export class KeyHolds {
 
   /** Holds the keys in `scope`, or all keys of a standalone node. */
   open(scope: HoldScope | undefined): KeyHold {
-    const { recordStore } = this.#parts;
     const hold: KeyHold = new KeyHold(this.#parts, scope, this.busyMs, () => {
       this.#open.delete(hold);
-      this.any = this.#open.size > 0;
-      if (!this.any) recordStore.onWriteWhileHeld = undefined;
+      this.#update();
     });
     this.#open.add(hold);
-    this.any = true;
-    recordStore.onWriteWhileHeld = this.#onWrite;
+    this.#update();
     if (this.#isStopped) hold.close('stopped');
     return hold;
+  }
+
+  /** `partition` is undefined on a standalone node. */
+  openForCommand(partition: number | undefined): CommandHold {
+    const parts = { ...this.#parts, building: this.building, onAbandoned: this.onAbandoned };
+    const hold: CommandHold = new CommandHold(parts, partition, () => {
+      this.commands = this.commands.filter((other) => other !== hold);
+      this.#update();
+    });
+    this.commands = [...this.commands, hold];
+    this.#update();
+    if (this.#isStopped) hold.close('stopped');
+    return hold;
+  }
+
+  #update(): void {
+    this.any = this.#open.size > 0 || this.commands.length > 0;
+    this.#parts.recordStore.onWriteWhileHeld = this.any ? this.#onWrite : undefined;
+  }
+
+  /** Whether a script or a command may hold a key at this position, so that background work must leave it alone. */
+  isHeld(bucket: number, position: number): boolean {
+    if (!this.any) return false;
+    return this.covering(bucket, position) !== undefined || this.commands.some((hold) => hold.coversPosition(position));
   }
 
   covering(bucket: number, position: number): KeyHold | undefined {
@@ -79,10 +107,13 @@ export class KeyHolds {
     return undefined;
   }
 
-  /** Ends all holds, or those in one partition. Returns whether there were any. */
+  /** Ends all holds, or those in one partition. Only scripts can be killed. Returns whether a script has ended. */
   closeAll(end: HoldEnd, partition?: number): boolean {
     const holds = this.all.filter(({ scope }) => partition === undefined || scope?.partition === partition);
     for (const hold of holds) hold.close(end);
+    if (end === 'outdated' || end === 'stopped') {
+      for (const hold of this.commands) if (partition === undefined || hold.partition === partition) hold.close(end);
+    }
     return holds.length > 0;
   }
 

@@ -106,6 +106,7 @@ export class WriteSet implements PageReader, PageEditor {
   protected readonly copiesPages: boolean = false;
   readonly #journal: Journal;
   #pages: PendingPages | undefined;
+  #editsOldHead = false;
   readonly #store: RecordStore;
   readonly #writes: PendingWrite[] = [];
   /**
@@ -222,7 +223,7 @@ export class WriteSet implements PageReader, PageEditor {
     if (isNew) {
       store.requireCollections(key.bucket);
       store.requireSizes(key.end - key.start, 0);
-    }
+    } else this.#editsOldHead = true;
     const draft = new Draft(this.#journal, content);
     const totals = store.measure(key, draft.sizeBytes, this.#writes.at(-1) ?? NO_WRITES);
     const next = this.#next.value(content.bytes, 0, 0, expiresAtMs).typed(type);
@@ -230,7 +231,7 @@ export class WriteSet implements PageReader, PageEditor {
     return draft;
   }
 
-  newIdentity(position: number): Identity {
+  newIdentity(_db: number, position: number): Identity {
     const identity = this.#store.newIdentity(position);
     this.#requireNoRollback();
     return identity;
@@ -369,6 +370,29 @@ export class WriteSet implements PageReader, PageEditor {
     });
     this.#writes.length = 0;
     this.#latest = undefined;
+    this.#pages = undefined;
+    this.#journal.clear();
+  }
+
+  /** Whether there are buffered pages, all with accepted ids, and no existing collection has been edited. */
+  protected hasOnlyPagesOf(accepts: (id: CollectionId) => boolean): boolean {
+    return !this.#editsOldHead && this.#pages?.all.every(({ id }) => accepts(id)) === true;
+  }
+
+  /**
+   * Stores only the pages, which must belong to new collections. All earlier savepoints become invalid. `withHeads` is
+   * a planted bug.
+   */
+  storePages(withHeads: boolean): void {
+    const store = this.#store;
+    store.reserveStamps(NO_WRITES, 1);
+    this.#requireNoRollback();
+    const stamp = store.nextStamp(NO_WRITES);
+    for (const page of this.#pages?.all ?? NO_PAGES) if (!page.isReplaced) store.pages.write(page, stamp);
+    for (const write of this.#writes) {
+      write.draft?.rebase();
+      if (withHeads) store.withRoom(() => store.write(this.#keyOf(write), this.#versionOf(write)));
+    }
     this.#pages = undefined;
     this.#journal.clear();
   }

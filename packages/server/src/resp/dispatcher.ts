@@ -102,7 +102,8 @@ export class Dispatcher {
 
   #beginsLocally(command: Command, local: LeaderApi['local']): boolean {
     const call = this.#call;
-    if (command.script !== undefined) return this.prepared !== MUST_FORWARD && beginLocalScript(call, command, local);
+    if (this.prepared === MUST_FORWARD) return false;
+    if (command.script !== undefined) return beginLocalScript(call, command, local);
     return (command.isSimple || this.#ring.isSimple(command)) && beginLocal(call, command, local);
   }
 

@@ -33,7 +33,7 @@ export interface PageEditor {
   createPage(db: number, id: CollectionId, number: number, sizeBytes: number): ByteRange;
   freePage(db: number, id: CollectionId, number: number, sizeBytes: number): void;
   editHead(head: OpenedHead, content: ByteRange): Draft;
-  newIdentity(position: number): Identity;
+  newIdentity(db: number, position: number): Identity;
 }
 
 export class CollectionStore implements PageStore, OpenedHead {
@@ -79,7 +79,7 @@ export class CollectionStore implements PageStore, OpenedHead {
   /** The owner page is its kind, followed by the collection's key. */
   identify(): Identity {
     const { key } = this;
-    const identity = this.#writes().newIdentity(key.position);
+    const identity = this.#writes().newIdentity(key.bucket, key.position);
     const { bytes, start } = this.create(identity, OWNER_PAGE, 1 + key.end - key.start);
     bytes[start] = OWNER_KIND;
     copyBytes(key.bytes, key.start, key.end, bytes, start + 1);

@@ -37,4 +37,12 @@ export class PageKey {
     key.hash = -1;
     return key;
   }
+
+  /** Returns a copy of the last result of `aim`. */
+  copy(): EngineKey {
+    const copy = new EngineKey();
+    copy.copyFrom(this.#key);
+    copy.bytes = copy.bytes.slice();
+    return copy;
+  }
 }

@@ -43,6 +43,8 @@ export class StoredPages {
   readonly #version: BlindVersion;
   #slab = ByteRange.of(new Uint8Array(0));
   #slabEnd = 0;
+  /** Whether the lookup of the page in `#key` has thrown. */
+  #hasMissed = false;
 
   constructor(engine: Engine, running: RunningCommand, actor: number) {
     this.#engine = engine;
@@ -67,13 +69,23 @@ export class StoredPages {
   read(db: number, id: CollectionId, number: number, copies: boolean): ByteRange | undefined {
     const view = this.#view;
     this.lookups += 1;
-    if (!this.#engine.read(this.#key.aim(db, id, number), view)) return undefined;
+    this.#hasMissed = true;
+    const isFound = this.#engine.read(this.#key.aim(db, id, number), view);
+    this.#hasMissed = false;
+    if (!isFound) return undefined;
     const { bytes, start } = view;
     if (winnerType(bytes, start) !== PAGE) return undefined;
     const valueAt = winnerValueAt(bytes, start);
     const valueEnd = valueAt + winnerValueBytes(bytes, start);
     if (copies || view.from !== FROM_ACTIVE) return this.copy(bytes, valueAt, valueEnd);
     return new ByteRange(bytes, this.#engine.memtable.wordsOf(view.ref), valueAt, valueEnd);
+  }
+
+  /** Returns the key of the page whose lookup has just thrown, if the last lookup did. */
+  takeMissed(): EngineKey | undefined {
+    const key = this.#hasMissed ? this.#key.copy() : undefined;
+    this.#hasMissed = false;
+    return key;
   }
 
   /** Copies a head or page out of memory that the engine may reuse, such as a cache. Slab memory is never reused. */
