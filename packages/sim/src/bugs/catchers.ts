@@ -28,6 +28,7 @@ import { runLeavingMember } from './leaving-member.ts';
 import { runPublishingRing } from './publishing-ring.ts';
 import { runReturningFollower } from './returning-follower.ts';
 import { runHintOfLaggingFollower, runUndoneCommand, runUndoneHint } from './scripted-histories.ts';
+import { runCopyingRing } from './copying-ring.ts';
 import { runScriptingRing } from './scripting-ring.ts';
 
 export interface Catcher {
@@ -79,6 +80,12 @@ const publishingRun: Catcher = {
   async run(seed, planted) {
     return (await runPublishingRing(seed, planted)).violations.filter((what) => what.includes('not committed'));
   },
+};
+
+const copyingRun: Catcher = {
+  name: 'sliced copies: whole, or not at all',
+  cost: 1,
+  run: async (seed, planted) => (await runCopyingRing(seed, planted)).violations,
 };
 
 const scriptingRun: Catcher = {
@@ -325,6 +332,7 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'ring-replies-not-counted': clusterRun,
   'message-leaves-before-commit': publishingRun,
   'event-leaves-before-commit': publishingRun,
+  'build-sets-head-early': copyingRun,
   'script-runs-twice-after-failover': scriptingRun,
   'killed-script-leaves-writes': scriptingRun,
 };
