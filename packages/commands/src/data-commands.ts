@@ -9,6 +9,10 @@ import { LEVEL_ROWS } from './connection/level.ts';
 import { PING_ROWS } from './connection/ping.ts';
 import { time } from './connection/time.ts';
 import { wait } from './connection/wait.ts';
+import { HEXPIRE_ROWS } from './hashes/hexpire.ts';
+import { HGET_ROWS } from './hashes/hget.ts';
+import { HSET_ROWS } from './hashes/hset.ts';
+import { HSETEX_ROWS } from './hashes/hsetex.ts';
 import { DEL_ROWS } from './keys/del.ts';
 import { EXPIRE_ROWS } from './keys/expire.ts';
 import { FLUSH_ROWS } from './keys/flush.ts';
@@ -24,6 +28,9 @@ import { pubsub } from './pubsub/pubsub.ts';
 import { EVAL_ROWS } from './scripting/eval.ts';
 import { functionCommand } from './scripting/function.ts';
 import { script } from './scripting/script.ts';
+import { SET_ALGEBRA_ROWS } from './sets/algebra.ts';
+import { SADD_ROWS } from './sets/sadd.ts';
+import { SMEMBERS_ROWS } from './sets/smembers.ts';
 import { COUNTER_ROWS } from './strings/counter.ts';
 import { DELEX_ROWS } from './strings/delex.ts';
 import { GET_ROWS } from './strings/get.ts';
@@ -40,6 +47,8 @@ import { torcPut } from './versions/put.ts';
 
 export const DATA_COMMANDS: readonly Command[] = [
   ...family('string', [...COUNTER_ROWS, ...DELEX_ROWS, ...GET_ROWS, lcs, ...MSET_ROWS, ...RANGE_ROWS, ...SET_ROWS]),
+  ...family('hash', [...HEXPIRE_ROWS, ...HGET_ROWS, ...HSET_ROWS, ...HSETEX_ROWS]),
+  ...family('set', [...SADD_ROWS, ...SET_ALGEBRA_ROWS, ...SMEMBERS_ROWS]),
   ...family('bitmap', [...BIT_ROWS, ...BITFIELD_ROWS, bitop]),
   ...family('generic', [...DEL_ROWS, ...EXPIRE_ROWS, ...RENAME_ROWS, ...TTL_ROWS, object]),
   ...family('generic', [...FLUSH_ROWS, ...KEYS_ROWS, scan, swapdb]),

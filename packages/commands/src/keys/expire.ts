@@ -5,7 +5,7 @@ import { readKey, removeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import { ONE_REPLY, type Row } from '../table/row.ts';
 import { badExpiry, type ExpiryOption, momentOf } from '../values/expiry.ts';
-import { rewrite } from '../values/rewrite.ts';
+import { keyExpiryOf, setKeyExpiry } from '../values/key-expiry.ts';
 
 function expireRow(name: string, since: string, option: ExpiryOption): Row {
   const unit = option.startsWith('p') ? 'milliseconds' : 'seconds';
@@ -36,8 +36,8 @@ const persist: Row = {
   replyIfChanged: ONE_REPLY,
   run(call): void {
     const { reply, view } = call;
-    if (!readKey(call, 1) || view.expiresAtMs === 0) return reply.integer(0);
-    rewrite(call, view.bytes.slice(view.valueStart, view.valueEnd), 0);
+    if (!readKey(call, 1) || keyExpiryOf(view) === 0) return reply.integer(0);
+    setKeyExpiry(call, 0);
     notify(call, 'persist', 1);
     reply.integer(1);
   },
@@ -61,9 +61,9 @@ function expireKey(call: Call, option: ExpiryOption, command: string): void {
   const wallMs = call.node.wallMs();
   const moment = momentOf(option, amount, wallMs);
   if (moment === undefined) return reply.error(badExpiry(command));
-  if (!readKey(call, 1) || !holds(conditions, view.expiresAtMs, moment)) return reply.integer(0);
+  if (!readKey(call, 1) || !holds(conditions, keyExpiryOf(view), moment)) return reply.integer(0);
   if (moment <= wallMs) removeKey(call, 1);
-  else rewrite(call, view.bytes.slice(view.valueStart, view.valueEnd), moment);
+  else setKeyExpiry(call, moment);
   notify(call, moment <= wallMs ? 'del' : 'expire', 1);
   reply.integer(1);
 }

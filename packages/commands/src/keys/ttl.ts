@@ -1,6 +1,7 @@
 /** TTL and its variants. */
 import { lookUpKey } from '../key-access.ts';
 import type { Row } from '../table/row.ts';
+import { keyExpiryOf } from '../values/key-expiry.ts';
 
 function ttlRow(name: string, since: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 'epoch'): Row {
   const what = origin === 'now' ? 'time to live of a key' : 'Unix time at which a key expires';
@@ -15,8 +16,9 @@ function ttlRow(name: string, since: string, unit: 'seconds' | 'milliseconds', o
     run(call): void {
       const { node, reply, view } = call;
       if (!lookUpKey(call, 1)) return reply.integer(-2);
-      if (view.expiresAtMs === 0) return reply.integer(-1);
-      const ms = origin === 'now' ? Math.max(0, view.expiresAtMs - node.wallMs()) : view.expiresAtMs;
+      const expiresAtMs = keyExpiryOf(view);
+      if (expiresAtMs === 0) return reply.integer(-1);
+      const ms = origin === 'now' ? Math.max(0, expiresAtMs - node.wallMs()) : expiresAtMs;
       reply.integer(unit === 'seconds' ? Math.round(ms / 1000) : ms);
     },
   };

@@ -9,6 +9,7 @@ import { wrongArity } from '../errors.ts';
 import { readKey, requireSizes, writeArg } from '../key-access.ts';
 import { notify, notifySet } from '../pubsub/notify.ts';
 import { ONE_REPLY, type Row } from '../table/row.ts';
+import { keyExpiryOf } from '../values/key-expiry.ts';
 import { StringOptions } from './string-options.ts';
 
 const mset: Row = {
@@ -97,7 +98,7 @@ const msetex: Row = {
       for (let at = 2; at < end; at += 2) if (readKey(call, at) !== (condition === 'present')) return reply.integer(0);
     }
     for (let at = 2; at < end; at += 2) {
-      writeArg(call, at, at + 1, keepsExpiry && readKey(call, at) ? view.expiresAtMs : expiresAtMs);
+      writeArg(call, at, at + 1, keepsExpiry && readKey(call, at) ? keyExpiryOf(view) : expiresAtMs);
       notifySet(call, at, expiresAtMs);
     }
     reply.integer(1);

@@ -7,6 +7,7 @@ import { KEEP, lookUpValue, readKey, updateKey, WRITE, writeArg } from '../key-a
 import { notifySet } from '../pubsub/notify.ts';
 import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
 import { badExpiry, type ExpiryOption, expiryTime } from '../values/expiry.ts';
+import { keyExpiryOf } from '../values/key-expiry.ts';
 import { BAD_DIGEST, hasBadDigest, hasComparison, satisfies } from './comparison.ts';
 import { StringOptions } from './string-options.ts';
 
@@ -59,7 +60,7 @@ function perform(call: Call, expiresAtMs: number): void {
   const wrote = updateKey(call, 1, (current, next) => {
     if (condition !== undefined && current.live !== (condition === 'present')) return KEEP;
     if (comparison !== undefined && !satisfies(current, comparison, args, operandArg)) return KEEP;
-    const kept = current.live ? current.expiresAtMs : 0;
+    const kept = current.live ? keyExpiryOf(current) : 0;
     next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, keepsExpiry ? kept : expiresAtMs);
     return WRITE;
   });

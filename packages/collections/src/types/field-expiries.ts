@@ -1,0 +1,102 @@
+/**
+ * The expiry times of a hash's fields. They have a tree of their own, so that setting one does not rewrite the field's
+ * value. A field with an expiry has two entries:
+ *
+ *     0 | u48 time, big-endian | field  ->  nothing
+ *     1 | field                         ->  u48 time, big-endian
+ *
+ * The first half of the tree is therefore sorted by time, and the rank of a time is the number of earlier expiries.
+ */
+import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
+import { KeyBuffer } from '../key-buffer.ts';
+import { EMPTY, type Span } from '../pages/span.ts';
+import type { Tree } from '../tree/tree.ts';
+
+const BY_TIME = 0;
+const BY_FIELD = 1;
+const TIME_BYTES = 6;
+const TIME_KEY_BYTES = 1 + TIME_BYTES;
+const TWO_16 = 65536;
+
+/** The two keys of a field are in use at the same time. */
+const TIME_KEYS = new KeyBuffer();
+const FIELD_KEYS = new KeyBuffer();
+
+/** All times are Unix times in ms. 0 stands for no expiry. */
+export class FieldExpiries {
+  readonly #tree: Tree;
+
+  constructor(tree: Tree) {
+    this.#tree = tree;
+  }
+
+  /** The number of fields that have an expiry. */
+  get count(): number {
+    return this.#tree.count / 2;
+  }
+
+  /** The number of fields whose expiry is at most `nowMs`. */
+  countUntil(nowMs: number): number {
+    return this.#tree.count === 0 ? 0 : this.#tree.rankOf(timeKey(Math.floor(nowMs) + 1, EMPTY));
+  }
+
+  earliestMs(): number {
+    return this.#tree.count === 0 ? 0 : readTime(this.#keyAt(0), 1);
+  }
+
+  latestMs(): number {
+    return this.#tree.count === 0 ? 0 : readTime(this.#keyAt(this.count - 1), 1);
+  }
+
+  /** Returns a copy of the field that expires first. There must be one. */
+  earliestField(): Span {
+    return this.#keyAt(0).slice(TIME_KEY_BYTES).copy();
+  }
+
+  get(field: Span): number {
+    const time = this.#tree.count === 0 ? undefined : this.#tree.get(fieldKey(field));
+    return time === undefined ? 0 : readTime(time, 0);
+  }
+
+  /** `field` must not point into the collection. */
+  set(field: Span, expiresAtMs: number): void {
+    const tree = this.#tree;
+    const oldMs = this.get(field);
+    if (oldMs === expiresAtMs) return;
+    if (oldMs !== 0) tree.delete(timeKey(oldMs, field));
+    if (expiresAtMs === 0) {
+      tree.delete(fieldKey(field));
+      return;
+    }
+    const key = timeKey(expiresAtMs, field);
+    tree.put(key, EMPTY);
+    tree.put(fieldKey(field), key.slice(1, TIME_KEY_BYTES));
+  }
+
+  #keyAt(rank: number): Span {
+    const cursor = this.#tree.cursor();
+    cursor.seekRank(rank);
+    return cursor.key();
+  }
+}
+
+function fieldKey(field: Span): Span {
+  const key = FIELD_KEYS.keyOf(1, field);
+  key.bytes[0] = BY_FIELD;
+  return key;
+}
+
+function timeKey(timeMs: number, field: Span): Span {
+  const key = TIME_KEYS.keyOf(TIME_KEY_BYTES, field);
+  const low = timeMs % TWO_16;
+  key.bytes[0] = BY_TIME;
+  writeU32BigEndian(key.bytes, 1, (timeMs - low) / TWO_16);
+  key.bytes[5] = low >>> 8;
+  key.bytes[6] = low & 0xff;
+  return key;
+}
+
+function readTime({ bytes, start }: Span, offset: number): number {
+  const at = start + offset;
+  return readU32BigEndian(bytes, at) * TWO_16 + ((bytes[at + 4] as number) << 8) + (bytes[at + 5] as number);
+}

@@ -1,0 +1,116 @@
+/**
+ * A hash as it appears at one moment: a field map, and the expiry times of its fields
+ * (`docs/internals/formats/hash.md`).
+ *
+ * 1. An expired field stays in the trees until a write deletes it. Only `map` shows it.
+ * 2. Every field in the tree of expiries is also in the map.
+ * 3. The record expires no later than the last field (`hash-lifetime.ts`), so a hash that exists has a live field.
+ *
+ * The fields that are passed to methods that edit must not point into the collection.
+ */
+import { HASH } from '@torc/base/record/value-type';
+import type { Collection } from '../collection.ts';
+import { FieldMap } from '../field-map.ts';
+import { BrokenCollection } from '../pages/broken-collection.ts';
+import type { Span } from '../pages/span.ts';
+import { type Shape, shapeOf } from '../shape.ts';
+import { FieldExpiries } from './field-expiries.ts';
+import { LIFETIME_BYTES, setLastFieldExpiry } from './hash-lifetime.ts';
+
+export const HASH_SHAPE: Shape = shapeOf(HASH, 2, LIFETIME_BYTES);
+
+const FIELDS = 0;
+const EXPIRIES = 1;
+
+export class Hash {
+  readonly collection: Collection;
+  readonly map: FieldMap;
+  readonly nowMs: number;
+  /** The expiry of the hash's record when it was opened, or 0. */
+  readonly recordExpiresAtMs: number;
+  readonly #expiries: FieldExpiries;
+
+  constructor(collection: Collection, nowMs: number, recordExpiresAtMs = 0) {
+    this.collection = collection;
+    this.map = new FieldMap(collection.tree(FIELDS));
+    this.nowMs = nowMs;
+    this.recordExpiresAtMs = recordExpiresAtMs;
+    this.#expiries = new FieldExpiries(collection.tree(EXPIRIES));
+  }
+
+  /** Counts the live fields, in O(log n). */
+  count(): number {
+    return this.map.count - this.#expiries.countUntil(this.nowMs);
+  }
+
+  has(field: Span): boolean {
+    return this.map.find(field) && !this.isExpired(field);
+  }
+
+  get(field: Span): Span | undefined {
+    return this.has(field) ? this.map.value() : undefined;
+  }
+
+  isExpired(field: Span): boolean {
+    const expiresAtMs = this.#expiries.get(field);
+    return expiresAtMs !== 0 && expiresAtMs <= this.nowMs;
+  }
+
+  /** Returns the expiry of a live field, or 0 if it has none. */
+  expiryOf(field: Span): number {
+    return this.#expiries.get(field);
+  }
+
+  /** Sets the expiry of a live field, below 2^48. 0 removes it. */
+  setExpiry(field: Span, expiresAtMs: number): void {
+    this.#expiries.set(field, expiresAtMs);
+  }
+
+  /** Sets a value. A live field keeps its expiry. Returns whether the field was added. */
+  set(field: Span, value: Span): boolean {
+    if (this.isExpired(field)) this.#remove(field);
+    return this.map.set(field, value);
+  }
+
+  /** Deletes a live field, and returns whether there was one. */
+  delete(field: Span): boolean {
+    if (!this.has(field)) return false;
+    this.map.remove();
+    this.#expiries.set(field, 0);
+    return true;
+  }
+
+  /** Deletes up to `maxCount` expired fields, the oldest first, and returns their number. */
+  deleteExpired(maxCount: number): number {
+    const count = Math.min(maxCount, this.#expiries.countUntil(this.nowMs));
+    for (let left = count; left > 0; left -= 1) this.#remove(this.#expiries.earliestField());
+    return count;
+  }
+
+  /** Ends a command's edits, and returns the expiry that the hash's record must now have (invariant 3). */
+  updateLifetime(): number {
+    const lastFieldMs = this.#expiries.count === this.map.count ? this.#expiries.latestMs() : 0;
+    return setLastFieldExpiry(this.collection, lastFieldMs, this.recordExpiresAtMs);
+  }
+
+  #remove(field: Span): void {
+    if (!this.map.delete(field)) throw new BrokenCollection('an expiry belongs to no field');
+    this.#expiries.set(field, 0);
+  }
+}
+
+/** See `Hash.deleteExpired`. The record's expiry stays valid, because the field that expires last is deleted last. */
+export function expireFields(collection: Collection, nowMs: number, maxCount: number): number {
+  return new Hash(collection, nowMs).deleteExpired(maxCount);
+}
+
+/** Returns the earliest expiry of any field, or 0 if no field has one. */
+export function earliestFieldExpiry(collection: Collection): number {
+  return new FieldExpiries(collection.tree(EXPIRIES)).earliestMs();
+}
+
+/** The name of the most similar encoding in Redis. */
+export function hashEncodingOf(collection: Collection): string {
+  if (collection.head.isHashed) return 'hashtable';
+  return collection.tree(EXPIRIES).count > 0 ? 'listpackex' : 'listpack';
+}

@@ -1,0 +1,58 @@
+/** Opens hashes, and completes their changes. */
+import { HASH } from '@torc/base/record/value-type';
+import { Hash, HASH_SHAPE } from '@torc/collections/types/hash';
+import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
+import type { Call } from '../call.ts';
+import { lookUpCollection, newCollection, openCollection } from '../collection-access.ts';
+import { VisibleEntries } from '../elements/visible-entries.ts';
+import { removeKey, writeKey } from '../key-access.ts';
+import { notify } from '../pubsub/notify.ts';
+
+/** Every change of a hash also deletes up to this many expired fields. The collector deletes the others. */
+const EXPIRED_PER_WRITE = 16;
+
+/** Opens the hash in argument 1 for a command that only reads. */
+export function lookUpHash(call: Call): Hash | undefined {
+  return open(call, lookUpCollection);
+}
+
+export function openHash(call: Call): Hash | undefined {
+  return open(call, openCollection);
+}
+
+export function newHash(call: Call): Hash {
+  return new Hash(newCollection(call, 1, HASH_SHAPE), call.node.wallMs());
+}
+
+function open(call: Call, opener: typeof openCollection): Hash | undefined {
+  // The clock is read first, so that a record that has not expired has a live field at this time.
+  const nowMs = call.node.wallMs();
+  const collection = opener(call, 1, HASH_SHAPE);
+  return collection === undefined ? undefined : new Hash(collection, nowMs, call.view.expiresAtMs);
+}
+
+export function liveFields(hash: Hash): VisibleEntries {
+  return new VisibleEntries(hash.map, hash.count(), () => hash.isExpired(hash.map.field()));
+}
+
+/** Must follow the edits of every command. Reports the events, and deletes the key if no live field is left. */
+export function finishChange(call: Call, hash: Hash, event: KeyEvent, secondEvent?: KeyEvent): void {
+  const { collection } = hash;
+  if (collection.isNew) notify(call, 'new', 1);
+  if (hash.deleteExpired(EXPIRED_PER_WRITE) > 0) notify(call, 'hexpired', 1);
+  notify(call, event, 1);
+  if (secondEvent !== undefined) notify(call, secondEvent, 1);
+  if (hash.count() === 0) {
+    collection.releaseIfEmpty();
+    if (removeKey(call, 1)) notify(call, 'del', 1);
+    return;
+  }
+  const expiresAtMs = hash.updateLifetime();
+  if (expiresAtMs === hash.recordExpiresAtMs) return;
+  const { bytes, start, end } = collection.head.content();
+  call.next
+    .value(bytes, start, end, expiresAtMs)
+    .typed(HASH)
+    .fromStored(end - start);
+  writeKey(call, 1);
+}

@@ -1,0 +1,126 @@
+/** The commands that set, read and remove the expiry of a hash's fields. Each replies with one integer per field. */
+import type { Call } from '../call.ts';
+import { argSpan } from '../collection-access.ts';
+import type { Row } from '../table/row.ts';
+import type { ExpiryOption } from '../values/expiry.ts';
+import { type ExpiryCondition, fieldExpiryAt, FIELDS_SYNTAX, onlyFields, parseExpireOptions } from './field-options.ts';
+import { finishChange, lookUpHash, openHash } from './hash-access.ts';
+
+const NO_FIELD = -2;
+const NO_EXPIRY = -1;
+const CONDITION_FAILED = 0;
+const CHANGED = 1;
+const DELETED = 2;
+
+const hpersist: Row = {
+  name: 'hpersist',
+  writes: true,
+  flags: ['fast'],
+  keySpecs: [{ flags: ['RW', 'update'] }],
+  since: '7.4.0',
+  summary: 'Removes the expiry of fields of a hash.',
+  complexity: 'O(log N) per field',
+  syntax: `key ${FIELDS_SYNTAX}`,
+  run(call): void {
+    const { reply } = call;
+    const hash = openHash(call);
+    const { first, end } = onlyFields(call);
+    reply.array(end - first);
+    for (let arg = first; arg < end; arg += 1) {
+      const field = argSpan(call, arg);
+      if (hash?.has(field) !== true) reply.integer(NO_FIELD);
+      else if (hash.expiryOf(field) === 0) reply.integer(NO_EXPIRY);
+      else {
+        hash.setExpiry(field, 0);
+        reply.integer(CHANGED);
+      }
+    }
+    if (hash?.collection.isChanged === true) finishChange(call, hash, 'hpersist');
+  },
+};
+
+function expireRow(name: string, option: ExpiryOption): Row {
+  const unit = option.startsWith('p') ? 'milliseconds' : 'seconds';
+  const isAbsolute = option.endsWith('at');
+  const time = isAbsolute ? `unix-time-${unit}:unix-time` : `${unit}:integer`;
+  const subject = isAbsolute ? 'Unix time at which fields of a hash expire' : 'time to live of fields of a hash';
+  return {
+    ...hpersist,
+    name,
+    summary: `Sets the ${subject}, in ${unit}.`,
+    syntax: `key ${time} [NX | XX | GT | LT] ${FIELDS_SYNTAX}`,
+    run: (call) => expireFields(call, option, name),
+  };
+}
+
+/** A time in the past deletes the fields. */
+function expireFields(call: Call, option: ExpiryOption, command: string): void {
+  const { reply } = call;
+  const hash = openHash(call);
+  const expiresAtMs = fieldExpiryAt(call, 2, option, command);
+  const { fields, condition } = parseExpireOptions(call);
+  const isPast = expiresAtMs <= call.node.wallMs();
+  let isChanged = false;
+  reply.array(fields.end - fields.first);
+  for (let arg = fields.first; arg < fields.end; arg += 1) {
+    const field = argSpan(call, arg);
+    if (hash?.has(field) !== true) reply.integer(NO_FIELD);
+    else if (!holds(condition, hash.expiryOf(field), expiresAtMs)) reply.integer(CONDITION_FAILED);
+    else {
+      if (isPast) hash.delete(field);
+      else hash.setExpiry(field, expiresAtMs);
+      reply.integer(isPast ? DELETED : CHANGED);
+      isChanged = true;
+    }
+  }
+  if (hash !== undefined && isChanged) finishChange(call, hash, isPast ? 'hdel' : 'hexpire');
+}
+
+/** A field without an expiry counts as expiring later than any time. */
+function holds(condition: ExpiryCondition | undefined, oldMs: number, newMs: number): boolean {
+  if (condition === 'nx') return oldMs === 0;
+  if (condition === 'xx') return oldMs !== 0;
+  if (condition === 'gt') return oldMs !== 0 && newMs > oldMs;
+  return condition === undefined || oldMs === 0 || newMs < oldMs;
+}
+
+function ttlRow(name: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 'epoch'): Row {
+  const subject = origin === 'now' ? 'time to live of fields of a hash' : 'Unix time at which fields of a hash expire';
+  return {
+    ...hpersist,
+    name,
+    writes: false,
+    flags: ['readonly', 'fast'],
+    keySpecs: [{ flags: ['RO', 'access'] }],
+    tips: origin === 'now' ? ['nondeterministic_output'] : undefined,
+    summary: `Returns the ${subject}, in ${unit}: -1 for no expiry, -2 for no field.`,
+    run(call): void {
+      const { reply } = call;
+      const hash = lookUpHash(call);
+      const { first, end } = onlyFields(call);
+      reply.array(end - first);
+      for (let arg = first; arg < end; arg += 1) {
+        const field = argSpan(call, arg);
+        if (hash?.has(field) !== true) {
+          reply.integer(NO_FIELD);
+          continue;
+        }
+        const expiresAtMs = hash.expiryOf(field);
+        const ms = origin === 'now' ? expiresAtMs - hash.nowMs : expiresAtMs;
+        reply.integer(expiresAtMs === 0 ? NO_EXPIRY : Math.ceil(unit === 'seconds' ? ms / 1000 : ms));
+      }
+    },
+  };
+}
+
+export const HEXPIRE_ROWS: readonly Row[] = [
+  expireRow('hexpire', 'ex'),
+  expireRow('hpexpire', 'px'),
+  expireRow('hexpireat', 'exat'),
+  expireRow('hpexpireat', 'pxat'),
+  hpersist,
+  ttlRow('httl', 'seconds', 'now'),
+  ttlRow('hpttl', 'milliseconds', 'now'),
+  ttlRow('hexpiretime', 'seconds', 'epoch'),
+  ttlRow('hpexpiretime', 'milliseconds', 'epoch'),
+];

@@ -1,0 +1,164 @@
+/** The commands that read a hash. They skip expired fields, and never delete them. */
+import type { Span } from '@torc/collections/pages/span';
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { argSpan, replySpan } from '../collection-access.ts';
+import { ElementScan, SCAN_SYNTAX } from '../elements/element-scan.ts';
+import { pickCountAt, replyOnePick, replyPicks, requireReplyRoom } from '../elements/random-picks.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
+import type { Row } from '../table/row.ts';
+import { clampToSafe, INT64_MAX } from '../values/int64.ts';
+import { liveFields, lookUpHash } from './hash-access.ts';
+
+export function replyValue(reply: ReplyBuffer, value: Span | undefined): void {
+  if (value === undefined) reply.null();
+  else replySpan(reply, value);
+}
+
+const hget: Row = {
+  name: 'hget',
+  flags: ['readonly', 'fast'],
+  keySpecs: [{ flags: ['RO', 'access'] }],
+  since: '2.0.0',
+  summary: 'Returns the value of a field of a hash.',
+  complexity: 'O(log N)',
+  syntax: 'key field',
+  run: (call) => replyValue(call.reply, lookUpHash(call)?.get(argSpan(call, 2))),
+};
+
+const hmget: Row = {
+  ...hget,
+  name: 'hmget',
+  summary: 'Returns the values of fields of a hash.',
+  complexity: 'O(log N) per field',
+  syntax: 'key field ...',
+  run(call): void {
+    const { args, reply } = call;
+    const hash = lookUpHash(call);
+    reply.array(args.count - 2);
+    for (let arg = 2; arg < args.count; arg += 1) replyValue(reply, hash?.get(argSpan(call, arg)));
+  },
+};
+
+const hexists: Row = {
+  ...hget,
+  name: 'hexists',
+  keySpecs: [{ flags: ['RO'] }],
+  summary: 'Returns whether a hash has a field.',
+  run: (call) => call.reply.integer(lookUpHash(call)?.has(argSpan(call, 2)) === true ? 1 : 0),
+};
+
+const hstrlen: Row = {
+  ...hexists,
+  name: 'hstrlen',
+  since: '3.2.0',
+  summary: 'Returns the length of the value of a field of a hash.',
+  run: (call) => call.reply.integer(lookUpHash(call)?.get(argSpan(call, 2))?.length ?? 0),
+};
+
+const hlen: Row = {
+  ...hexists,
+  name: 'hlen',
+  summary: 'Returns the number of fields of a hash.',
+  syntax: 'key',
+  run: (call) => call.reply.integer(lookUpHash(call)?.count() ?? 0),
+};
+
+function wholeHashRow(name: string, parts: 'fields' | 'values' | 'fields and values'): Row {
+  const [hasFields, hasValues] = [parts !== 'values', parts !== 'fields'];
+  return {
+    ...hget,
+    name,
+    flags: ['readonly'],
+    tips: ['nondeterministic_output_order'],
+    summary: `Returns all ${parts} of a hash.`,
+    complexity: 'O(N)',
+    syntax: 'key',
+    ...sliced(function* (call) {
+      const { reply } = call;
+      const hash = lookUpHash(call);
+      const fields = hash === undefined ? undefined : liveFields(hash);
+      const count = fields?.count ?? 0;
+      requireReplyRoom(hasFields && hasValues ? 2 * count : count);
+      if (hasFields && hasValues) reply.map(count);
+      else reply.array(count);
+      if (fields === undefined) return;
+      yield* fields.each(() => {
+        if (hasFields) replySpan(reply, fields.map.field());
+        if (hasValues) replySpan(reply, fields.map.value());
+      });
+    }),
+  };
+}
+
+const hscan: Row = {
+  ...hget,
+  name: 'hscan',
+  flags: ['readonly'],
+  tips: ['nondeterministic_output'],
+  since: '2.8.0',
+  summary: 'Returns a page of the fields and values of a hash, and the cursor for the next page.',
+  complexity: 'O(log N + count)',
+  syntax: `${SCAN_SYNTAX} [NOVALUES]`,
+  run(call): void {
+    const { reply } = call;
+    const scan = new ElementScan(call);
+    const hash = lookUpHash(call);
+    if (hash === undefined) return scan.replyEmpty();
+    const fields = liveFields(hash);
+    const write = (): number => {
+      if (!fields.isVisible()) return 0;
+      replySpan(reply, hash.map.field());
+      if (!scan.hasValues) return 1;
+      replySpan(reply, hash.map.value());
+      return 2;
+    };
+    scan.replyPage(hash.map, write, true);
+  },
+};
+
+const hrandfield: Row = {
+  ...hscan,
+  name: 'hrandfield',
+  since: '6.2.0',
+  summary: 'Returns random fields of a hash. With a negative count, they may repeat.',
+  complexity: 'O(log N) per field',
+  syntax: 'key [count:integer [WITHVALUES]]',
+  ...sliced((call) => (call.args.count === 2 ? pickField(call) : pickFields(call))),
+};
+
+function* pickField(call: Call): Steps {
+  const hash = lookUpHash(call);
+  if (hash === undefined) return call.reply.null();
+  yield* replyOnePick(call, liveFields(hash), () => replySpan(call.reply, hash.map.field()));
+}
+
+function* pickFields(call: Call): Steps {
+  const { args, reply } = call;
+  const count = pickCountAt(call, 2);
+  const hasValues = args.count > 3;
+  if (args.count > 4 || (hasValues && !call.isWord(3, 'withvalues'))) return reply.error(SYNTAX_ERROR);
+  if (hasValues && (count > INT64_MAX / 2n || count < -INT64_MAX / 2n)) return reply.error('ERR value is out of range');
+  const hash = lookUpHash(call);
+  if (hash === undefined) return reply.array(0);
+  const isNested = hasValues && reply.protocol === 3;
+  yield* replyPicks(call, liveFields(hash), clampToSafe(count), hasValues && !isNested ? 2 : 1, () => {
+    if (isNested) reply.array(2);
+    replySpan(reply, hash.map.field());
+    if (hasValues) replySpan(reply, hash.map.value());
+  });
+}
+
+export const HGET_ROWS: readonly Row[] = [
+  hget,
+  hmget,
+  hexists,
+  hstrlen,
+  hlen,
+  wholeHashRow('hgetall', 'fields and values'),
+  wholeHashRow('hkeys', 'fields'),
+  wholeHashRow('hvals', 'values'),
+  hscan,
+  hrandfield,
+];

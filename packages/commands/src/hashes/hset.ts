@@ -1,0 +1,140 @@
+/** The commands that set, increment and delete the fields of a hash. */
+import { asciiBytes } from '@torc/base/bytes';
+import { Span } from '@torc/collections/pages/span';
+import { NOT_AN_INTEGER } from '../args.ts';
+import type { Call } from '../call.ts';
+import { argSpan, elementSpan, replySpan } from '../collection-access.ts';
+import { CommandAborted, wrongArity } from '../errors.ts';
+import { addLongDouble, longDoubleText, parseLongDouble } from '../strings/long-double.ts';
+import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
+import { addInt64, parseInt64 } from '../values/int64.ts';
+import { finishChange, newHash, openHash } from './hash-access.ts';
+
+const ZERO = Span.of(asciiBytes('0'));
+
+const hset: Row = {
+  name: 'hset',
+  writes: true,
+  flags: ['denyoom', 'fast'],
+  keySpecs: [{ flags: ['RW', 'update'] }],
+  since: '2.0.0',
+  summary: 'Sets fields of a hash, and returns the number of new ones.',
+  complexity: 'O(log N) per field',
+  syntax: 'key {field value} ...',
+  run: (call) => call.reply.integer(setFields(call, hset)),
+};
+
+const hmset: Row = {
+  ...hset,
+  name: 'hmset',
+  summary: 'Sets fields of a hash.',
+  replyIfChanged: OK_REPLY,
+  run(call): void {
+    setFields(call, hmset);
+    call.reply.ok();
+  },
+};
+
+/** Returns the number of new fields. */
+function setFields(call: Call, command: Row): number {
+  const { count } = call.args;
+  if (count % 2 !== 0) throw new CommandAborted(wrongArity(command));
+  const hash = openHash(call) ?? newHash(call);
+  let added = 0;
+  for (let arg = 2; arg < count; arg += 2) {
+    const field = elementSpan(call, arg);
+    if (hash.set(field, elementSpan(call, arg + 1))) added += 1;
+    else hash.setExpiry(field, 0);
+  }
+  finishChange(call, hash, 'hset');
+  return added;
+}
+
+const hsetnx: Row = {
+  ...hset,
+  name: 'hsetnx',
+  keySpecs: [{ flags: ['RW', 'insert'] }],
+  summary: 'Sets a field of a hash if the field does not exist.',
+  complexity: 'O(log N)',
+  syntax: 'key field value',
+  replyIfChanged: ONE_REPLY,
+  run(call): void {
+    const hash = openHash(call) ?? newHash(call);
+    const field = elementSpan(call, 2);
+    if (hash.has(field)) return call.reply.integer(0);
+    hash.set(field, elementSpan(call, 3));
+    finishChange(call, hash, 'hset');
+    call.reply.integer(1);
+  },
+};
+
+const hdel: Row = {
+  ...hset,
+  name: 'hdel',
+  flags: ['fast'],
+  keySpecs: [{ flags: ['RW', 'delete'] }],
+  summary: 'Deletes fields of a hash, and returns their number.',
+  syntax: 'key field ...',
+  run(call): void {
+    const hash = openHash(call);
+    if (hash === undefined) return call.reply.integer(0);
+    let deleted = 0;
+    for (let arg = 2; arg < call.args.count; arg += 1) if (hash.delete(argSpan(call, arg))) deleted += 1;
+    if (deleted > 0) finishChange(call, hash, 'hdel');
+    call.reply.integer(deleted);
+  },
+};
+
+const hincrby: Row = {
+  ...hset,
+  name: 'hincrby',
+  keySpecs: [{ flags: ['RW', 'access', 'update'] }],
+  summary: 'Increments the integer in a field of a hash.',
+  complexity: 'O(log N)',
+  syntax: 'key field increment:integer',
+  run(call): void {
+    const { reply } = call;
+    const by = call.int64(3);
+    if (by === undefined) return reply.error(NOT_AN_INTEGER);
+    const hash = openHash(call) ?? newHash(call);
+    const field = elementSpan(call, 2);
+    const { bytes, start, end } = hash.get(field) ?? ZERO;
+    const value = parseInt64(bytes, start, end);
+    if (value === undefined) return reply.error('ERR hash value is not an integer');
+    const sum = addInt64(value, by);
+    if (sum === undefined) return reply.error('ERR increment or decrement would overflow');
+    hash.set(field, Span.of(asciiBytes(String(sum))));
+    finishChange(call, hash, 'hincrby');
+    reply.int64(sum);
+  },
+};
+
+const hincrbyfloat: Row = {
+  ...hincrby,
+  name: 'hincrbyfloat',
+  since: '2.6.0',
+  summary: 'Increments the floating-point number in a field of a hash.',
+  syntax: 'key field increment:double',
+  run(call): void {
+    const { reply } = call;
+    const by = floatIn(argSpan(call, 3));
+    if (by === undefined) return reply.error('ERR value is not a valid float');
+    if (by === 'infinite') return reply.error('ERR value is NaN or Infinity');
+    const hash = openHash(call) ?? newHash(call);
+    const field = elementSpan(call, 2);
+    const value = floatIn(hash.get(field) ?? ZERO);
+    if (value === undefined) return reply.error('ERR hash value is not a float');
+    const sum = value === 'infinite' ? undefined : addLongDouble(value, by);
+    if (sum === undefined) return reply.error('ERR increment would produce NaN or Infinity');
+    const text = Span.of(asciiBytes(longDoubleText(sum)));
+    hash.set(field, text);
+    finishChange(call, hash, 'hincrbyfloat');
+    replySpan(reply, text);
+  },
+};
+
+function floatIn({ bytes, start, end }: Span): ReturnType<typeof parseLongDouble> {
+  return parseLongDouble(bytes, start, end);
+}
+
+export const HSET_ROWS: readonly Row[] = [hset, hmset, hsetnx, hdel, hincrby, hincrbyfloat];

@@ -1,0 +1,100 @@
+/** HSETEX, HGETEX and HGETDEL: access the values of fields, and change their lifetime in the same step. */
+import type { Hash } from '@torc/collections/types/hash';
+import type { Call } from '../call.ts';
+import { argSpan, elementSpan } from '../collection-access.ts';
+import { ONE_REPLY, type Row } from '../table/row.ts';
+import { type ExOptions, FIELDS_SYNTAX, onlyFields, parseExOptions } from './field-options.ts';
+import { finishChange, newHash, openHash } from './hash-access.ts';
+import { replyValue } from './hget.ts';
+
+const EXPIRY_SYNTAX =
+  'EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time';
+
+const hsetex: Row = {
+  name: 'hsetex',
+  writes: true,
+  flags: ['denyoom', 'fast'],
+  keySpecs: [{ flags: ['RW', 'update'] }],
+  since: '8.0.0',
+  summary: 'Sets fields of a hash and their expiry, optionally only if all or none of them exist.',
+  complexity: 'O(log N) per field',
+  syntax: `key [FNX | FXX] [${EXPIRY_SYNTAX} | KEEPTTL] FIELDS {numfields:integer {field value} ...}`,
+  replyIfChanged: ONE_REPLY,
+  run(call): void {
+    const options = parseExOptions(call, 'hsetex');
+    const { fields, expiry } = options;
+    const hash = openHash(call) ?? newHash(call);
+    if (!holds(call, hash, options)) return call.reply.integer(0);
+    const isPast = typeof expiry === 'number' && expiry <= hash.nowMs;
+    for (let arg = fields.first; arg < fields.end; arg += 2) {
+      const field = elementSpan(call, arg);
+      hash.set(field, elementSpan(call, arg + 1));
+      if (isPast) hash.delete(field);
+      else if (expiry !== 'flag') hash.setExpiry(field, expiry ?? 0);
+    }
+    if (typeof expiry === 'number') finishChange(call, hash, 'hset', isPast ? 'hdel' : 'hexpire');
+    else finishChange(call, hash, 'hset');
+    call.reply.integer(1);
+  },
+};
+
+function holds(call: Call, hash: Hash, { condition, fields }: ExOptions): boolean {
+  if (condition === undefined) return true;
+  for (let arg = fields.first; arg < fields.end; arg += 2) {
+    if (hash.has(argSpan(call, arg)) !== (condition === 'fxx')) return false;
+  }
+  return true;
+}
+
+const hgetex: Row = {
+  name: 'hgetex',
+  writes: true,
+  flags: ['fast'],
+  keySpecs: [{ flags: ['RW', 'access', 'update'] }],
+  since: '8.0.0',
+  summary: 'Returns the values of fields of a hash, and sets or removes their expiry.',
+  complexity: 'O(log N) per field',
+  syntax: `key [${EXPIRY_SYNTAX} | PERSIST] ${FIELDS_SYNTAX}`,
+  run(call): void {
+    const { reply } = call;
+    const hash = openHash(call);
+    const { fields, expiry } = parseExOptions(call, 'hgetex');
+    const isPast = typeof expiry === 'number' && expiry <= call.node.wallMs();
+    let isChanged = false;
+    reply.array(fields.end - fields.first);
+    for (let arg = fields.first; arg < fields.end; arg += 1) {
+      const field = argSpan(call, arg);
+      const value = hash?.get(field);
+      replyValue(reply, value);
+      if (hash === undefined || value === undefined || expiry === undefined) continue;
+      isChanged ||= expiry !== 'flag' || hash.expiryOf(field) !== 0;
+      if (isPast) hash.delete(field);
+      else hash.setExpiry(field, expiry === 'flag' ? 0 : expiry);
+    }
+    if (hash === undefined || !isChanged) return;
+    if (expiry === 'flag') finishChange(call, hash, 'hpersist');
+    else finishChange(call, hash, isPast ? 'hdel' : 'hexpire');
+  },
+};
+
+const hgetdel: Row = {
+  ...hgetex,
+  name: 'hgetdel',
+  keySpecs: [{ flags: ['RW', 'access', 'delete'] }],
+  summary: 'Returns the values of fields of a hash, and deletes the fields.',
+  syntax: `key ${FIELDS_SYNTAX}`,
+  run(call): void {
+    const { reply } = call;
+    const hash = openHash(call);
+    const { first, end } = onlyFields(call);
+    reply.array(end - first);
+    for (let arg = first; arg < end; arg += 1) {
+      const field = argSpan(call, arg);
+      replyValue(reply, hash?.get(field));
+      hash?.delete(field);
+    }
+    if (hash?.collection.isChanged === true) finishChange(call, hash, 'hdel');
+  },
+};
+
+export const HSETEX_ROWS: readonly Row[] = [hsetex, hgetex, hgetdel];

@@ -1,0 +1,152 @@
+/** Intersections, unions and differences of sets. They walk one source at a time, and probe the others. */
+import type { Span } from '@torc/collections/pages/span';
+import type { MemberSet } from '@torc/collections/types/set';
+import { SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { replySpan } from '../collection-access.ts';
+import { prependHeader } from '../elements/late-header.ts';
+import { STEP_ENTRIES, VisibleEntries } from '../elements/visible-entries.ts';
+import { readKey, removeKey } from '../key-access.ts';
+import { notify } from '../pubsub/notify.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
+import type { Row } from '../table/row.ts';
+import { clampToSafe } from '../values/int64.ts';
+import { DistinctReply } from './distinct-reply.ts';
+import { lookUpSet, newSet } from './set-access.ts';
+
+type Sources = readonly (MemberSet | undefined)[];
+type Emit = (member: Span) => void;
+
+interface Operation {
+  readonly name: 'sinter' | 'sunion' | 'sdiff';
+  readonly result: string;
+  readonly complexity: string;
+  /** Whether `walk` may emit a member more than once. */
+  readonly repeats: boolean;
+  readonly walk: (sources: Sources, emit: Emit) => Steps;
+}
+
+function* intersect(sources: Sources, emit: Emit, limit = Infinity): Steps {
+  const sets = sources.filter((set) => set !== undefined);
+  if (sets.length < sources.length) return;
+  const [smallest, ...others] = sets.sort((a, b) => a.count - b.count);
+  yield* filter(smallest as MemberSet, others, true, emit, limit);
+}
+
+function* subtract([first, ...others]: Sources, emit: Emit): Steps {
+  const sets = others.filter((set) => set !== undefined);
+  if (first !== undefined) yield* filter(first, sets, false, emit, Infinity);
+}
+
+function* unite(sources: Sources, emit: Emit): Steps {
+  for (const set of sources) {
+    if (set !== undefined) yield* new VisibleEntries(set.map).each(() => emit(set.map.field()));
+    yield;
+  }
+}
+
+/** Emits up to `limit` members of a set: those that are in all `others` if `isIn`, else those that are in none. */
+function* filter({ map }: MemberSet, others: readonly MemberSet[], isIn: boolean, emit: Emit, limit: number): Steps {
+  let steps = 0;
+  let left = limit;
+  for (let isAtEntry = map.cursor.seekRank(0); isAtEntry && left > 0; isAtEntry = map.cursor.next()) {
+    const member = map.field();
+    let passed = 0;
+    for (; passed < others.length && (others[passed] as MemberSet).has(member) === isIn; passed += 1) {
+      if (++steps % STEP_ENTRIES === 0) yield;
+    }
+    if (passed === others.length) {
+      emit(member);
+      left -= 1;
+    }
+    if (++steps % STEP_ENTRIES === 0) yield;
+  }
+}
+
+function lookUpSources(call: Call, first: number, end: number = call.args.count): Sources {
+  return Array.from({ length: end - first }, (_, index) => lookUpSet(call, first + index));
+}
+
+function replyRow({ name, result, complexity, repeats, walk }: Operation): Row {
+  return {
+    name,
+    flags: ['readonly'],
+    keySpecs: [{ flags: ['RO', 'access'], last: -1 }],
+    tips: ['nondeterministic_output_order'],
+    since: '1.0.0',
+    summary: `Returns ${result}.`,
+    complexity,
+    syntax: 'key ...',
+    ...sliced(function* (call) {
+      const distinct = repeats ? new DistinctReply(call) : undefined;
+      let count = 0;
+      yield* walk(lookUpSources(call, 1), (member) => {
+        if (distinct === undefined) replySpan(call.reply, member);
+        else distinct.add(member);
+        count += 1;
+      });
+      prependHeader(call, () => call.reply.set(distinct?.count ?? count));
+    }),
+  };
+}
+
+function storeRow({ name, result, complexity, walk }: Operation): Row {
+  return {
+    name: `${name}store`,
+    writes: true,
+    flags: ['denyoom'],
+    keySpecs: [{ flags: [name === 'sinter' ? 'RW' : 'OW', 'update'] }, { flags: ['RO', 'access'], first: 2, last: -1 }],
+    since: '1.0.0',
+    summary: `Stores ${result}, and returns their number.`,
+    complexity,
+    syntax: 'destination:key key ...',
+    ...sliced(function* (call) {
+      const sources = lookUpSources(call, 2);
+      const isNew = !readKey(call, 1);
+      const destination = newSet(call, 1);
+      yield* walk(sources, (member) => destination.add(member));
+      if (destination.count > 0) {
+        if (isNew) notify(call, 'new', 1);
+        notify(call, `${name}store`, 1);
+      } else if (removeKey(call, 1)) notify(call, 'del', 1);
+      call.reply.integer(destination.count);
+    }),
+  };
+}
+
+const PROBING = 'O(N * M log N) for M sets';
+
+const sintercard: Row = {
+  name: 'sintercard',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'], countAt: 1 }],
+  since: '7.0.0',
+  summary: 'Returns the number of members that are in all given sets.',
+  complexity: PROBING,
+  syntax: 'numkeys:integer key ... [LIMIT limit:integer]',
+  ...sliced(function* (call) {
+    const { args, reply } = call;
+    const keyCount = call.int64(1);
+    if (keyCount === undefined || keyCount < 1) return reply.error('ERR numkeys should be greater than 0');
+    if (keyCount > args.count - 2) return reply.error("ERR Number of keys can't be greater than number of args");
+    const end = 2 + Number(keyCount);
+    let limit = Infinity;
+    for (let at = end; at < args.count; at += 2) {
+      if (at + 1 >= args.count || !call.isWord(at, 'limit')) return reply.error(SYNTAX_ERROR);
+      const value = call.int64(at + 1);
+      if (value === undefined || value < 0) return reply.error("ERR LIMIT can't be negative");
+      limit = value === 0 ? Infinity : clampToSafe(value);
+    }
+    let count = 0;
+    yield* intersect(lookUpSources(call, 2, end), () => (count += 1), limit);
+    reply.integer(count);
+  }),
+};
+
+const OPERATIONS: readonly Operation[] = [
+  { name: 'sinter', result: 'the members that are in all given sets', complexity: PROBING, repeats: false, walk: intersect },
+  { name: 'sunion', result: 'the members that are in any given set', complexity: 'O(N log N)', repeats: true, walk: unite },
+  { name: 'sdiff', result: 'the members that are only in the first set', complexity: PROBING, repeats: false, walk: subtract },
+];
+
+export const SET_ALGEBRA_ROWS: readonly Row[] = [...OPERATIONS.map(replyRow), ...OPERATIONS.map(storeRow), sintercard];

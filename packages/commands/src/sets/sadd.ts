@@ -1,0 +1,121 @@
+/** The commands that add and remove the members of a set. */
+import type { MemberSet } from '@torc/collections/types/set';
+import { SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { argSpan, deleteIfEmpty, elementSpan, notifyChange, replySpan } from '../collection-access.ts';
+import { requireReplyRoom } from '../elements/random-picks.ts';
+import { STEP_ENTRIES } from '../elements/visible-entries.ts';
+import { removeKey } from '../key-access.ts';
+import { notify } from '../pubsub/notify.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
+import { ONE_REPLY, type Row } from '../table/row.ts';
+import { newSet, openSet } from './set-access.ts';
+import { replyMembers } from './smembers.ts';
+
+const sadd: Row = {
+  name: 'sadd',
+  writes: true,
+  flags: ['denyoom', 'fast'],
+  keySpecs: [{ flags: ['RW', 'insert'] }],
+  since: '1.0.0',
+  summary: 'Adds members to a set, and returns the number of new ones.',
+  complexity: 'O(log N) per member',
+  syntax: 'key member ...',
+  run(call): void {
+    const set = openSet(call, 1) ?? newSet(call, 1);
+    let added = 0;
+    for (let arg = 2; arg < call.args.count; arg += 1) if (set.add(elementSpan(call, arg))) added += 1;
+    if (added > 0) notifyChange(call, 'sadd', 1, set.collection);
+    call.reply.integer(added);
+  },
+};
+
+const srem: Row = {
+  ...sadd,
+  name: 'srem',
+  flags: ['fast'],
+  keySpecs: [{ flags: ['RW', 'delete'] }],
+  summary: 'Removes members from a set, and returns their number.',
+  run(call): void {
+    const set = openSet(call, 1);
+    if (set === undefined) return call.reply.integer(0);
+    let removed = 0;
+    for (let arg = 2; arg < call.args.count; arg += 1) if (set.delete(argSpan(call, arg))) removed += 1;
+    if (removed > 0) finishRemoval(call, set, 'srem');
+    call.reply.integer(removed);
+  },
+};
+
+const smove: Row = {
+  ...srem,
+  name: 'smove',
+  keySpecs: [{ flags: ['RW', 'access', 'delete'] }, { flags: ['RW', 'insert'], first: 2 }],
+  summary: 'Moves a member from one set to another.',
+  complexity: 'O(log N)',
+  syntax: 'source:key destination:key member',
+  replyIfChanged: ONE_REPLY,
+  run(call): void {
+    const { reply } = call;
+    const member = argSpan(call, 3);
+    const source = openSet(call, 1);
+    if (source === undefined) return reply.integer(0);
+    if (argSpan(call, 1).equals(argSpan(call, 2))) return reply.integer(source.has(member) ? 1 : 0);
+    const existing = openSet(call, 2);
+    if (!source.delete(member)) return reply.integer(0);
+    finishRemoval(call, source, 'srem');
+    const destination = existing ?? newSet(call, 2);
+    if (destination.add(member)) notifyChange(call, 'sadd', 2, destination.collection);
+    reply.integer(1);
+  },
+};
+
+const spop: Row = {
+  ...srem,
+  name: 'spop',
+  keySpecs: [{ flags: ['RW', 'access', 'delete'] }],
+  tips: ['nondeterministic_output'],
+  summary: 'Removes and returns random members of a set.',
+  syntax: 'key [count:integer]',
+  ...sliced(function* (call) {
+    if (call.args.count > 3) return call.reply.error(SYNTAX_ERROR);
+    if (call.args.count === 3) return yield* popMany(call);
+    const set = openSet(call, 1);
+    if (set === undefined) return call.reply.null();
+    popMember(call, set);
+    finishRemoval(call, set, 'spop');
+  }),
+};
+
+function* popMany(call: Call): Steps {
+  const { reply } = call;
+  const count = call.int64(2);
+  if (count === undefined || count < 0) return reply.error('ERR value is out of range, must be positive');
+  const set = openSet(call, 1);
+  if (set === undefined || count === 0) return reply.set(0);
+  if (count >= set.count) {
+    yield* replyMembers(call, set);
+    notify(call, 'spop', 1);
+    if (removeKey(call, 1)) notify(call, 'del', 1);
+    return;
+  }
+  requireReplyRoom(Number(count));
+  reply.set(Number(count));
+  for (let popped = 1; popped <= count; popped += 1) {
+    popMember(call, set);
+    if (popped % STEP_ENTRIES === 0) yield;
+  }
+  notify(call, 'spop', 1);
+}
+
+function popMember({ reply, server }: Call, { map }: MemberSet): void {
+  map.cursor.seekRank(Math.floor(server.random() * map.count));
+  replySpan(reply, map.field());
+  map.remove();
+}
+
+function finishRemoval(call: Call, set: MemberSet, event: 'srem' | 'spop'): void {
+  notify(call, event, 1);
+  deleteIfEmpty(call, 1, set.collection);
+}
+
+export const SADD_ROWS: readonly Row[] = [sadd, srem, smove, spop];

@@ -1,0 +1,109 @@
+/** The commands that read one set. */
+import type { MemberSet } from '@torc/collections/types/set';
+import { SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { argSpan, replySpan } from '../collection-access.ts';
+import { ElementScan, SCAN_SYNTAX } from '../elements/element-scan.ts';
+import { pickCountAt, replyOnePick, replyPicks, requireReplyRoom } from '../elements/random-picks.ts';
+import { VisibleEntries } from '../elements/visible-entries.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
+import type { Row } from '../table/row.ts';
+import { clampToSafe } from '../values/int64.ts';
+import { lookUpSet } from './set-access.ts';
+
+const scard: Row = {
+  name: 'scard',
+  flags: ['readonly', 'fast'],
+  keySpecs: [{ flags: ['RO'] }],
+  since: '1.0.0',
+  summary: 'Returns the number of members of a set.',
+  syntax: 'key',
+  run: (call) => call.reply.integer(lookUpSet(call, 1)?.count ?? 0),
+};
+
+const sismember: Row = {
+  ...scard,
+  name: 'sismember',
+  summary: 'Returns whether a set has a member.',
+  complexity: 'O(log N)',
+  syntax: 'key member',
+  run: (call) => call.reply.integer(lookUpSet(call, 1)?.has(argSpan(call, 2)) === true ? 1 : 0),
+};
+
+const smismember: Row = {
+  ...scard,
+  name: 'smismember',
+  keySpecs: [{ flags: ['RO', 'access'] }],
+  since: '6.2.0',
+  summary: 'Returns, for each given member, whether a set has it.',
+  complexity: 'O(log N) per member',
+  syntax: 'key member ...',
+  run(call): void {
+    const { args, reply } = call;
+    const set = lookUpSet(call, 1);
+    reply.array(args.count - 2);
+    for (let arg = 2; arg < args.count; arg += 1) reply.integer(set?.has(argSpan(call, arg)) === true ? 1 : 0);
+  },
+};
+
+const smembers: Row = {
+  ...scard,
+  name: 'smembers',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'] }],
+  tips: ['nondeterministic_output_order'],
+  summary: 'Returns all members of a set.',
+  complexity: 'O(N)',
+  ...sliced(function* (call) {
+    const set = lookUpSet(call, 1);
+    if (set === undefined) call.reply.set(0);
+    else yield* replyMembers(call, set);
+  }),
+};
+
+export function replyMembers({ reply }: Call, { map }: MemberSet): Steps {
+  requireReplyRoom(map.count);
+  reply.set(map.count);
+  return new VisibleEntries(map).each(() => replySpan(reply, map.field()));
+}
+
+const srandmember: Row = {
+  ...smembers,
+  name: 'srandmember',
+  tips: ['nondeterministic_output'],
+  summary: 'Returns random members of a set. With a negative count, they may repeat.',
+  complexity: 'O(log N) per member',
+  syntax: 'key [count:integer]',
+  ...sliced(function* (call) {
+    const { args, reply } = call;
+    if (args.count > 3) return reply.error(SYNTAX_ERROR);
+    const count = args.count === 3 ? clampToSafe(pickCountAt(call, 2)) : undefined;
+    const map = lookUpSet(call, 1)?.map;
+    if (map === undefined) return count === undefined ? reply.null() : reply.array(0);
+    const members = new VisibleEntries(map);
+    const write = () => replySpan(reply, map.field());
+    yield* count === undefined ? replyOnePick(call, members, write) : replyPicks(call, members, count, 1, write);
+  }),
+};
+
+const sscan: Row = {
+  name: 'sscan',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'] }],
+  tips: ['nondeterministic_output'],
+  since: '2.8.0',
+  summary: 'Returns a page of the members of a set, and the cursor for the next page.',
+  complexity: 'O(log N + count)',
+  syntax: SCAN_SYNTAX,
+  run(call): void {
+    const scan = new ElementScan(call);
+    const map = lookUpSet(call, 1)?.map;
+    if (map === undefined) return scan.replyEmpty();
+    scan.replyPage(map, () => {
+      replySpan(call.reply, map.field());
+      return 1;
+    });
+  },
+};
+
+export const SMEMBERS_ROWS: readonly Row[] = [scard, sismember, smismember, smembers, srandmember, sscan];

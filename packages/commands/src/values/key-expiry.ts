@@ -1,0 +1,21 @@
+/**
+ * The expiry that a client has set for a key. It equals the expiry of the key's record, except in a hash whose fields
+ * all expire (`packages/collections/src/types/hash-lifetime.ts`).
+ */
+import { HASH } from '@torc/base/record/value-type';
+import { hashKeyExpiry, setHashKeyExpiry } from '@torc/collections/types/hash-lifetime';
+import type { ReadView } from '@torc/node/store/views';
+import type { Call } from '../call.ts';
+import { rewrite } from './rewrite.ts';
+
+/** Returns 0 if the key has no expiry. It must have a value. */
+export function keyExpiryOf({ type, bytes, valueStart, expiresAtMs }: ReadView): number {
+  return type === HASH ? hashKeyExpiry(bytes, valueStart, expiresAtMs) : expiresAtMs;
+}
+
+/** Sets the expiry of the key in argument 1, whose value the caller must just have read. 0 removes the expiry. */
+export function setKeyExpiry(call: Call, expiresAtMs: number): void {
+  const { bytes, valueStart, valueEnd, type } = call.view;
+  const value = bytes.slice(valueStart, valueEnd);
+  rewrite(call, value, type === HASH ? setHashKeyExpiry(value, expiresAtMs) : expiresAtMs);
+}
