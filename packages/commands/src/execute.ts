@@ -57,6 +57,10 @@ export function execute(
     const wait = waitForScripts(call, command);
     if (wait !== undefined) return wait;
   }
+  if (call.node.collectionGate.keeper !== undefined) {
+    const wait = waitForCollections(call, command);
+    if (wait !== undefined) return wait;
+  }
   const work = command.begin?.(call);
   if (work !== undefined) return work.then(begun, beginFailed);
   try {
@@ -113,6 +117,13 @@ function waitForScripts(call: Call, command: Command): Promise<Prepared> | undef
     blockingCommand(call, command)?.ended ??
     (command.runLong === undefined ? undefined : call.server.scripts.time.nextTurn);
   return wait?.then(() => RETRY);
+}
+
+/** Returns a promise if the command may create a collection, and the ring is about to allow that. */
+function waitForCollections({ node, session }: Call, command: Command): Promise<Prepared> | undefined {
+  const queued = command.runsQueue === true ? session.transaction?.queue.map((one) => one.command) : undefined;
+  const mayCreate = (row: Command): boolean => row.script !== undefined || (row.writes && row.opensCollections === true);
+  return (queued ?? [command]).some(mayCreate) ? node.collectionGate.keeper?.wait()?.then(() => RETRY) : undefined;
 }
 
 function continueLong(call: Call, command: Command, error: unknown): Promise<Prepared> {

@@ -13,6 +13,7 @@ import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
 import type { NodeListener, NodeParts } from './node-parts.ts';
 import { serveFetches } from './peers/fetch-record.ts';
 import { HorizonKeeper } from './replication/horizon-keeper.ts';
+import { CollectionsUpgrade } from './membership/collections-upgrade.ts';
 import { SplitProposer } from './membership/split-proposer.ts';
 import { LeaderRing, type LeaderRingParts } from './replication/leader-ring.ts';
 import type { LeaderPlacement, WithoutMajority, CommandRunner } from './request.ts';
@@ -151,6 +152,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const scans = new RingScan({ ...core, clock, node, cursors: new Cursors(ring.topology.clusterId) });
   const relay = new Relay({ ...shared, stamps, broker: parts.broker, life: start.life });
   new SplitProposer({ ...shared, changes, perMember: membership.partitionsPerMember }).begin();
+  new CollectionsUpgrade({ ...shared, changes }).guard(recordStore.gate);
   serveFetches(peers.handlers, node);
   parts.sweep.use(new LeaderScope({ ...core, clock, expiryClock: parts.clock }));
   for (const part of [peers, startCheck, mover]) part.begin();

@@ -78,6 +78,7 @@ export const PLANTED_BUGS = [
   'move-removed-still-counts',
   'move-two-steps-at-once',
   'member-removed-acknowledges',
+  'collections-ignore-absent-member',
   'tree-of-keys-only',
   'trees-at-different-positions',
   'topology-vote-not-durable',

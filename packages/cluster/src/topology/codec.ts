@@ -32,9 +32,11 @@ import {
 const MAGIC = 'TORCTOPO';
 /**
  * The latest version of the topology encoding. Version 2 added the history of topology changes. Version 3 added
- * membership changes. Version 4 added unsharded databases.
+ * membership changes. Version 4 added unsharded databases. Version 5 adds no bytes: it says that collections are
+ * allowed, and is used with any format number.
  */
-const VERSION = 4;
+const VERSION = 5;
+const COLLECTIONS_VERSION = 5;
 const CRC_BYTES = 4;
 /** A state is encoded as its index in this list. */
 const STATES: readonly MemberState[] = ['joining', 'active', 'leaving'];
@@ -88,7 +90,8 @@ export function decodeTopology(bytes: Uint8Array): Topology {
   const sum = readU32(bytes, bytes.length - CRC_BYTES);
   if (sum !== crc32c(bytes, 0, bytes.length - CRC_BYTES)) throw new CodecError('topology checksum mismatch');
   const body = readBody(reader);
-  const topology = canGrow(body) ? readGrowth(reader, body) : body;
+  const whole = canGrow(body) ? readGrowth(reader, body) : body;
+  const topology: Topology = version === COLLECTIONS_VERSION ? { ...whole, allowsCollections: true } : whole;
   if (version !== versionOf(topology))
     throw new CodecError('malformed topology: the version in its header does not match its contents');
   if (!reader.isDone) throw new CodecError(`unexpected data after the topology, at byte ${reader.at}`);
@@ -98,6 +101,7 @@ export function decodeTopology(bytes: Uint8Array): Topology {
 }
 
 function versionOf(topology: Topology): number {
+  if (topology.allowsCollections === true) return COLLECTIONS_VERSION;
   if (topology.formatNumber >= UNSHARDED_FORMAT) return 4;
   return canGrow(topology) ? 3 : isAgreed(topology) ? 2 : 1;
 }

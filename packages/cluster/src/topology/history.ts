@@ -32,7 +32,10 @@ export function recorded(last: Topology, next: Topology, { by, wallMs, reason }:
 
 function formatChanges(last: Topology, next: Topology): string[] {
   if (!isAgreed(last)) return ['the voters take over'];
-  return last.formatNumber === next.formatNumber ? [] : [`format number ${next.formatNumber}`];
+  return [
+    ...(last.formatNumber === next.formatNumber ? [] : [`format number ${next.formatNumber}`]),
+    ...(last.allowsCollections === next.allowsCollections ? [] : ['collections allowed']),
+  ];
 }
 
 function changeStates(last: Topology, { changes = [] }: Topology): string[] {

@@ -172,6 +172,8 @@ export interface Topology {
   readonly changes?: readonly MemberChange[];
   /** Ring-wide settings, sorted by key. Absent if `formatNumber` is below `GROWTH_FORMAT`. */
   readonly labels?: readonly Label[];
+  /** Set for good once every member can store collections. Older releases cannot decode such a topology. */
+  readonly allowsCollections?: true;
 }
 
 /**

@@ -26,6 +26,7 @@ function shardedRing(members: number): Topology {
       weight: 1,
     })),
     partitionBits: 3,
+    predatesCollections: true,
     classes: [{ name: 'default', copies: 3, copiesByDc: [] }],
     buckets: [0, 1, 2].map((db) => ({ name: `db${db}`, db, conflict: 'latest', placementClass: 'default' })),
   });
@@ -54,6 +55,15 @@ test('version 4 is read and written as its fixture has it', () => {
     [4, [1, 2], { databases: [0, 2], owner: 'a' }],
   );
   assert.deepEqual(encodeTopology(withClosure(ringOf(4), { databases: [0, 2], owner: 'a' })), bytes);
+});
+
+test('allowing collections changes only the version, whatever the format', () => {
+  for (const before of [shardedRing(3), ringOf(3)]) {
+    const after: Topology = { ...before, allowsCollections: true };
+    const bytes = encodeTopology(after);
+    assert.deepEqual([bytes[8], decodeTopology(bytes)], [5, after]);
+    assert.deepEqual(bytes.slice(9, -4), encodeTopology(before).slice(9, -4));
+  }
 });
 
 test('a format that earlier releases read cannot have unsharded databases', () => {

@@ -39,6 +39,8 @@ export interface FirstOptions {
   readonly partitionBits?: number;
   /** The numbers of the unsharded databases. If there are any, earlier releases cannot read the topology. */
   readonly unsharded?: readonly number[];
+  /** Whether all members are known to run this release, so that the ring can store collections from the start. */
+  readonly isOneRelease?: boolean;
 }
 
 /**
@@ -48,7 +50,7 @@ export interface FirstOptions {
 export function firstTopology(
   clusterId: string,
   members: readonly NewMember[],
-  { buckets = DEFAULT_BUCKETS, partitionBits = PARTITION_BITS, unsharded = [] }: FirstOptions = {},
+  { buckets = DEFAULT_BUCKETS, partitionBits = PARTITION_BITS, unsharded = [], isOneRelease = false }: FirstOptions = {},
 ): Topology {
   const [first, ...others] = members
     .map(({ id, host, rack, dc, weight }) => ({ id, host, rack, dc, weight }))
@@ -67,6 +69,8 @@ export function firstTopology(
   }
   topology = setVoters(topology, votersAmong(topology.members.map(({ actor }) => actor)));
   topology = changeReplicas(topology, editsOf(topology, planReplicas(topology)));
+  // A sole founder may bring collections from its time as a standalone node.
+  if (isOneRelease || others.length === 0 || unsharded.length > 0) topology = { ...topology, allowsCollections: true };
   if (unsharded.length === 0) return topology;
   const addressed = topology.members.map((member) => ({ ...member, ...members.find(({ id }) => id === member.id) }));
   return withLayout({ ...withUnshardedClass(topology), members: addressed }, unsharded, 'unsharded');

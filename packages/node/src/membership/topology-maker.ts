@@ -20,6 +20,7 @@ import type { ChangeReplicas, ReplicaName } from '@torc/wire/peer/messages';
 import { refused, type Answer } from '../peers/peer-request.ts';
 import { decoded } from '../peers/receive-message.ts';
 import { FixedAuthority, type AuthorityParts } from './authority.ts';
+import { unannouncedMembers } from './collections-upgrade.ts';
 import { announceTopology, exchangeTopologies } from './spread-topology.ts';
 import type { TopologyChange, TopologyChanges } from './topology-changes.ts';
 import { voterHost, type VoterHostParts } from './voter-host.ts';
@@ -121,7 +122,10 @@ export class TopologyMaker implements TopologyChanges {
     const isTime = ({ members }: Topology): boolean => members.every(({ actor }) => canVote(actor));
     if (!isTime(ring.topology)) return;
     const author = { by: ring.self?.id ?? '', wallMs: clock.wallMs() };
-    const handOver: TopologyChange = (now) => (isTime(now) ? recorded(now, edited(now, {}), author) : undefined);
+    const handOver: TopologyChange = (now) => {
+      const upgrade = unannouncedMembers(now, this.#parts).length === 0 ? ({ allowsCollections: true } as const) : {};
+      return isTime(now) ? recorded(now, edited(now, upgrade), author) : undefined;
+    };
     this.#isHandingOver = true;
     void runAside(
       clock,

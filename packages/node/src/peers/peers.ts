@@ -7,7 +7,7 @@
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Random } from '@torc/base/ports/random';
-import type { Connection, ConnectionHandler, Transport } from '@torc/base/ports/transport';
+import { COLLECTIONS, type Connection, type ConnectionHandler, type Transport } from '@torc/base/ports/transport';
 import { CodecError } from '@torc/base/errors';
 import type { SilenceDetector } from '@torc/cluster/failure/detector';
 import { ROUND_MS } from '@torc/cluster/gossip/gossip';
@@ -282,6 +282,7 @@ export class Peers {
       this.#publishing.of(actor)?.close();
       this.handlers.emit('lost', actor);
     }
+    this.#refuseOldMembers();
     for (const [actor, address] of members) {
       if (this.#links.has(actor)) continue;
       const closed = { connection: undefined, isOpen: false, isWanted: false, retry: undefined };
@@ -291,11 +292,27 @@ export class Peers {
     }
   }
 
+  /** Whether the peer runs a release that cannot store the collections which the ring may have. */
+  #isTooOld({ peer }: Connection): boolean {
+    return this.#parts.ring.topology.allowsCollections === true && peer?.features.includes(COLLECTIONS) === false;
+  }
+
+  /** Disconnects the members that were downgraded while the voters were allowing collections. */
+  #refuseOldMembers(): void {
+    if (this.#parts.ring.topology.allowsCollections !== true) return;
+    for (const actor of this.knownFeatures.lacking(COLLECTIONS)) {
+      this.knownFeatures.forget(actor);
+      this.#links.get(actor)?.connection?.close();
+      this.speaking.of(actor)?.close();
+    }
+  }
+
   #connect(link: Link): void {
     const { transport, clock } = this.#ports;
     const connection = transport.connect(link.address, 'urgent', {
       opened: () => {
         if (memberActor(this.#parts.ring.topology, connection.peer) !== link.actor) return connection.close();
+        if (this.#isTooOld(connection)) return connection.close();
         link.isOpen = true;
         this.#noteFeatures(link.actor, connection);
         this.unlike.delete(link.actor);
@@ -373,15 +390,18 @@ export class Peers {
         { ...this.#parts, handlers: this.handlers },
         (said) => void this.#send(connection, said),
       );
+    const isOld = connection.peer?.features.includes(COLLECTIONS) === false;
     return {
       opened: () => {
+        if (this.#isTooOld(connection)) return connection.close();
         this.#noteFeatures(from, connection);
         this.#dialBack(from);
       },
       received: (bytes, start, end) => {
         // Ignore the message and close the connection if the sender is not in `#links`. That happens only if the sender
-        // or this node has been removed from the cluster.
-        const message = this.#links.has(from) ? receiveMessage(bytes, start, end, this.#parts.stamps) : undefined;
+        // or this node has been removed from the cluster. A member that is too old is treated alike.
+        const isWelcome = this.#links.has(from) && !(isOld && ring.topology.allowsCollections === true);
+        const message = isWelcome ? receiveMessage(bytes, start, end, this.#parts.stamps) : undefined;
         if (message === undefined) {
           connection.close();
           return;

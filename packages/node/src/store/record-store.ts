@@ -53,6 +53,7 @@ import { distinctVersions, liveSiblings } from '@torc/base/record/fate';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { NodeLimits } from '../options.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
+import { CollectionGate } from './collections/collection-gate.ts';
 import { CollectionStore } from './collections/collection-store.ts';
 import { StoredPages } from './collections/stored-pages.ts';
 import { RunningCommand } from './running-command.ts';
@@ -109,6 +110,7 @@ export class RecordStore {
   #hasRoom = false;
   readonly running: RunningCommand;
   readonly pages: StoredPages;
+  readonly gate: CollectionGate = new CollectionGate();
   readonly treeSizes: TreeSizes;
   readonly #random: Random;
   readonly mayBeStale = false;
@@ -203,6 +205,7 @@ export class RecordStore {
 
   /** Throws a `Refusal` if the database cannot hold collections. */
   requireCollections(db: number): void {
+    this.gate.require();
     if (this.#siblingBuckets.has(db)) {
       throw new Refusal('unsupported', 'this database keeps siblings, so it holds only strings: select another one');
     }

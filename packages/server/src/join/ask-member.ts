@@ -2,6 +2,7 @@
  * Sends one of the requests defined in `questions.ts` to another node's peer port. Older releases respond only on the
  * client (RESP) port. That port is therefore tried as well, unless this node requires peer authentication.
  */
+import { FEATURES } from '@torc/base/ports/transport';
 import { askServer, AskError } from '../net/ask-server.ts';
 import type { Endpoint } from '../net/endpoint.ts';
 import { DialError, type PeerDialer } from '../peer-auth/peer-dialer.ts';
@@ -62,7 +63,7 @@ export async function askToJoin(
       `the default peer port of ${host} (${respPort} + 10,000) is out of range: use host:port@peer-port`,
     );
   try {
-    const question = JSON.stringify({ ...own, kind: 'join', member } satisfies Question);
+    const question = JSON.stringify({ ...own, kind: 'join', member, features: FEATURES } satisfies Question);
     return (await within(signal, (limit) => dialer.ask({ host, port }, question, limit))).answer;
   } catch (error) {
     if (!(error instanceof DialError)) throw error;

@@ -10,7 +10,7 @@ import { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { databaseListText } from './database-list.ts';
 import { sharesPort } from './founding.ts';
-import { candidateAt, type MemberChanges, type Order, timed, type TimedPlan } from './member-changes.ts';
+import { candidateAt, type MemberChanges, type Order, refusalOfRelease, timed, type TimedPlan } from './member-changes.ts';
 import type { ListedMember, MemberAddress } from './peer-list.ts';
 import type { Candidate } from './questions.ts';
 import { joiningNode } from './roster.ts';
@@ -102,6 +102,8 @@ export class LoneChanges implements MemberChanges {
     const name = own.node;
     const candidate = await candidateAt(new PeerDialer(name, credentials), at);
     if ('refused' in candidate) return candidate;
+    const tooOld = refusalOfRelease(candidate.member.node, candidate);
+    if (tooOld !== undefined) return tooOld;
     const { member, freeBytes } = candidate;
     if (member.node === name || member.hostLabel === name) {
       return {

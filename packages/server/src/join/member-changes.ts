@@ -2,12 +2,13 @@
  * The types of the membership changes that an operator can request. To add a node, the operator gives only its address.
  * The node's other attributes are then fetched from that address.
  */
+import { COLLECTIONS } from '@torc/base/ports/transport';
 import type { ChangePlan, ChangeRequest, ChangeStatus, Refused } from '@torc/node/admin/change-results';
 import { AskError } from '../net/ask-server.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { askCandidate } from './ask-candidate.ts';
 import type { MemberAddress } from './peer-list.ts';
-import type { Candidate } from './questions.ts';
+import type { Candidate, Release } from './questions.ts';
 
 export type Order =
   /** `unsharded` is allowed only when the addition converts a standalone node into a ring. */
@@ -47,6 +48,12 @@ export function timed(plan: ChangePlan, past: readonly ChangeStatus[]): TimedPla
   const tookMs = last === undefined ? 0 : (last.endedMs ?? 0) - last.beganMs;
   const bytesPerMs = last !== undefined && tookMs > 0 ? last.bytes / tookMs : ASSUMED_BYTES_PER_MS;
   return { ...plan, estimatedMs: Math.round(Math.max(plan.bytes / bytesPerMs, plan.replicas * MS_PER_REPLICA)) };
+}
+
+/** Refuses a new member for a ring that may have collections, if its release cannot store them. */
+export function refusalOfRelease(node: string, { features = [] }: Release): Refused | undefined {
+  if (features.includes(COLLECTIONS)) return undefined;
+  return { refused: 'invalid', message: `${node} runs an older release that stores only strings: upgrade it first` };
 }
 
 export async function candidateAt(dialer: PeerDialer, at: MemberAddress): Promise<Candidate | Refused> {

@@ -182,7 +182,7 @@ export class PeerSide {
     if (question?.kind === 'roll-call') return this.#roll?.answer(from, question);
     const changes = this.#serving?.changes;
     if (question?.kind !== 'join' || changes === undefined) return undefined;
-    return joinReply((asker) => changes.admit(asker, question.freeBytes), question.member, from);
+    return joinReply((asker) => changes.admit(asker, question.freeBytes, question), question.member, from);
   }
 
   readonly #unproved = (node: string, why: string): void => this.#refused({ node }, why);

@@ -2,6 +2,7 @@
  * Requests that nodes exchange outside the transport, as JSON lines on the peer port: to join, to describe a standby
  * node, and to exchange addresses and clock readings. See `docs/internals/protocols/peer-auth.md`.
  */
+import { FEATURES } from '@torc/base/ports/transport';
 import { hostOf, isWildcard } from '../net/endpoint.ts';
 import { isPort } from './node-address.ts';
 import {
@@ -13,9 +14,14 @@ import {
   PeerListError,
 } from './peer-list.ts';
 
+export interface Release {
+  /** The features that the node will announce in its handshakes. Release 0.1 sends none. */
+  readonly features?: readonly string[];
+}
+
 export type Question =
   /** `freeBytes` is the sender's free disk space. It is set if the sender wants to be added as a new member. */
-  | { readonly kind: 'join'; readonly member: string; readonly freeBytes?: number }
+  | ({ readonly kind: 'join'; readonly member: string; readonly freeBytes?: number } & Release)
   /** Sent to a node that is not in a ring yet. The reply is a `Candidate`. */
   | { readonly kind: 'describe' }
   /**
@@ -38,7 +44,7 @@ export interface Presence {
 }
 
 /** Describes a node that is waiting to be added to a ring: its entry for the member list, and its free disk space. */
-export interface Candidate {
+export interface Candidate extends Release {
   readonly member: ListedMember;
   readonly freeBytes: number;
 }
@@ -47,23 +53,24 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** Returns `undefined` for an invalid line. Unknown fields are ignored, so that later releases can add fields. */
 export function parseQuestion(line: string): Question | undefined {
-  const { kind, member, freeBytes, clusterId, address: told } = fieldsOf(jsonOf(line));
+  const { kind, member, freeBytes, features, clusterId, address: told } = fieldsOf(jsonOf(line));
   if (kind === 'describe') return { kind };
-  if (kind === 'join' && typeof member === 'string') return { kind, member, ...(isSize(freeBytes) && { freeBytes }) };
+  if (kind === 'join' && typeof member === 'string')
+    return { kind, member, ...(isSize(freeBytes) && { freeBytes }), ...releaseOf(features) };
   if (kind !== 'roll-call' || typeof clusterId !== 'string') return undefined;
   const address = addressOf(told);
   return { kind, clusterId, ...(address && { address }) };
 }
 
-export function candidateLine({ member, freeBytes }: Candidate): string {
-  return JSON.stringify({ member: memberText(member), freeBytes });
+export function candidateLine({ member, freeBytes, features = FEATURES }: Candidate): string {
+  return JSON.stringify({ member: memberText(member), freeBytes, features });
 }
 
 export function parseCandidate(line: string): Candidate | undefined {
-  const { member, freeBytes } = fieldsOf(jsonOf(line));
+  const { member, freeBytes, features } = fieldsOf(jsonOf(line));
   if (typeof member !== 'string' || !isSize(freeBytes)) return undefined;
   try {
-    return { member: parseMember(member), freeBytes };
+    return { member: parseMember(member), freeBytes, ...releaseOf(features) };
   } catch (error) {
     if (!(error instanceof PeerListError)) throw error;
     return undefined;
@@ -104,6 +111,10 @@ function addressOf(value: unknown): MemberAddress | undefined {
   if (typeof host !== 'string' || hostOf(host) !== host || isWildcard(host)) return undefined;
   if (!isPort(respPort) || !isPort(peerPort)) return undefined;
   return { host, respPort, peerPort, ...(isPort(tlsPort) && { tlsPort }) };
+}
+
+function releaseOf(features: unknown): Release {
+  return Array.isArray(features) ? { features: features.filter((one) => typeof one === 'string') } : {};
 }
 
 function isSize(value: unknown): value is number {

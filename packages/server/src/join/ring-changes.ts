@@ -11,9 +11,10 @@ import type { RingView } from '@torc/node/membership/ring-view';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { sharesPort } from './founding.ts';
 import { admitted, answerOfMember, askAtPeerPort, type JoinAnswer, JoinRefusal } from './join-answer.ts';
-import { candidateAt, type MemberChanges, type Order, timed, type TimedPlan } from './member-changes.ts';
+import { candidateAt, type MemberChanges, type Order, refusalOfRelease, timed, type TimedPlan } from './member-changes.ts';
 import { addressText } from './node-address.ts';
 import { type ListedMember, type MemberAddress, MAX_MEMBERS } from './peer-list.ts';
+import type { Release } from './questions.ts';
 import type { RollCall } from './roll-call.ts';
 import { hasAddresses, joiningNode } from './roster.ts';
 
@@ -80,7 +81,7 @@ export class RingChanges implements MemberChanges {
    * Answers a join request from a member or a new node. A new node asks to be added to the ring by sending its free
    * disk space, `freeBytes`. Without that value it is rejected.
    */
-  async admit(asker: ListedMember, freeBytes: number | undefined): Promise<JoinAnswer> {
+  async admit(asker: ListedMember, freeBytes: number | undefined, release: Release): Promise<JoinAnswer> {
     if (this.#isMember(asker.node)) return this.answerJoin(asker);
     if (freeBytes === undefined)
       throw new JoinRefusal(
@@ -89,7 +90,8 @@ export class RingChanges implements MemberChanges {
       );
     if (!this.#parts.mayJoin(asker.node)) return this.#waitForAdd(asker);
     const options = { addresses: this.#addresses(), freeBytes };
-    const outcome = this.#clash(asker) ?? (await this.#parts.ring.growth.admit(joiningNode(asker), options));
+    const refusal = this.#tooOld(asker, release) ?? this.#clash(asker);
+    const outcome = refusal ?? (await this.#parts.ring.growth.admit(joiningNode(asker), options));
     if (!('refused' in outcome)) return admitted(outcome.topology);
     throw new JoinRefusal(outcome.refused === 'unavailable' ? 'tryagain' : 'refused', outcome.message);
   }
@@ -113,7 +115,12 @@ export class RingChanges implements MemberChanges {
     const node = joiningNode(member);
     const request: ChangeRequest =
       order.kind === 'add' ? { kind: 'add', node } : { kind: 'replace', node: order.node, by: node };
-    return this.#clash(member) ?? { request, options: { addresses: this.#addresses(), freeBytes } };
+    const refusal = this.#tooOld(member, candidate) ?? this.#clash(member);
+    return refusal ?? { request, options: { addresses: this.#addresses(), freeBytes } };
+  }
+
+  #tooOld({ node }: ListedMember, release: Release): Refused | undefined {
+    return this.#parts.view.topology.allowsCollections === true ? refusalOfRelease(node, release) : undefined;
   }
 
   /** Returns the reason why a new member cannot use this address, if there is one. */

@@ -27,6 +27,7 @@ import { runHinderedMoves } from './hindered-moves.ts';
 import { runLeavingMember } from './leaving-member.ts';
 import { runPublishingRing } from './publishing-ring.ts';
 import { runReturningFollower } from './returning-follower.ts';
+import { runUpgradingRing } from './upgrading-ring.ts';
 import { runHintOfLaggingFollower, runUndoneCommand, runUndoneHint } from './scripted-histories.ts';
 import { runCopyingRing } from './copying-ring.ts';
 import { runScriptingRing } from './scripting-ring.ts';
@@ -316,6 +317,7 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'move-removed-still-counts': staleOnly(leaderRunOf({ nodes: 4, copies: 3 })),
   'move-two-steps-at-once': leavingMember,
   'member-removed-acknowledges': leavingMember,
+  'collections-ignore-absent-member': { name: 'upgrade run: strings only', cost: 1, run: runUpgradingRing },
   'tree-of-keys-only': returningFollower,
   'trees-at-different-positions': returningFollower,
   'topology-vote-not-durable': agreementRun,

@@ -19,6 +19,7 @@ type Options = Pick<SimProbeOptions, 'always' | 'planted'> &
     readonly racks: readonly string[];
     readonly partitionBits: number;
     readonly buckets?: readonly string[];
+    readonly predatesCollections?: boolean;
   };
 
 export function smallRing(seed: number, name: string, options: Options): SmallRing {
@@ -28,6 +29,7 @@ export function smallRing(seed: number, name: string, options: Options): SmallRi
   const topology = topologyOf({
     members: racks.map((rack, n) => ({ id: `a${n + 1}`, host: `a${n + 1}`, rack, dc: 'a', weight: 100 })),
     partitionBits,
+    predatesCollections: options.predatesCollections,
     classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
     buckets: buckets.map((bucket, db) => ({ name: bucket, db, conflict: 'latest', placementClass: 'main' })),
   });

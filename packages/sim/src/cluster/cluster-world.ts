@@ -253,6 +253,8 @@ export interface ClusterShape {
   readonly voters?: number | undefined;
   /** Use the older topology format, in which one fixed member decides changes instead of the voters. */
   readonly hasFixedAuthority?: boolean | undefined;
+  /** Start like a ring of an older release, whose topology does not allow collections yet. */
+  readonly predatesCollections?: boolean | undefined;
 }
 
 /**
@@ -268,5 +270,6 @@ export function topologyOf(shape: ClusterShape): Topology {
     topology = changeMember(addMember(topology, member), actor, { state: 'active' });
   }
   const voters = votersAmong(topology.members.slice(0, shape.voters).map(({ actor }) => actor));
+  if (shape.predatesCollections !== true) topology = { ...topology, allowsCollections: true };
   return changeReplicas({ ...topology, voters }, editsOf(topology, planReplicas(topology)));
 }

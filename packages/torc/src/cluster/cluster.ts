@@ -207,7 +207,7 @@ function expectedOf(
   return {
     members,
     clusterId,
-    first: firstTopology(clusterId, members, { buckets, partitionBits: PARTITION_BITS, unsharded }),
+    first: firstTopology(clusterId, members, { buckets, partitionBits: PARTITION_BITS, unsharded, isOneRelease: true }),
     mayFound: true,
   };
 }

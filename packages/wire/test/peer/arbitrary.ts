@@ -142,7 +142,7 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     epoch: u53,
     hints: u53,
     hasStagedCopy: fc.boolean(),
-    stored: few(fields({ db: u16, keys: u53, bytes: u53 })),
+    stored: few(fields({ db: u16, keys: u53, pages: u53, bytes: u53 })),
   }),
   publish: fields({ kind: only('publish'), stamp: u53, life: u32, sequence: u53, body: bytes }),
   'ask-subscribers': fields(

@@ -110,7 +110,7 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     epoch: 12,
     hints: 0,
     hasStagedCopy: false,
-    stored: [{ db: 1, keys: 300, bytes: 65_536 }],
+    stored: [{ db: 1, keys: 300, pages: 2, bytes: 65_536 }],
   },
   publish: { kind: 'publish', stamp: STAMP, life: 0x1f2e3d4c, sequence: 9, body: asciiBytes('body') },
   'ask-subscribers': { kind: 'ask-subscribers', ...request, of: 'channel', pattern: asciiBytes('a*') },

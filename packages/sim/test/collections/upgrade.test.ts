@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { askAt } from '../../src/bugs/list-client.ts';
+import { smallRing } from '../../src/bugs/small-ring.ts';
+import { runUpgradingRing } from '../../src/bugs/upgrading-ring.ts';
+
+test('a ring stores collections only once every member supports them, and then refuses older releases', async () => {
+  assert.deepEqual(await runUpgradingRing(1, []), []);
+});
+
+test('the first commands of a new ring wait until the voters allow collections', async () => {
+  const commands = [['RPUSH list a'], ['MULTI', 'RPUSH list a', 'EXEC'], ["EVAL return(redis.call('RPUSH',KEYS[1],1)) 1 list"]];
+  for (const [at, lines] of commands.entries()) {
+    const shape = { racks: ['r', 'r', 'r'], partitionBits: 0, predatesCollections: true };
+    const { world } = smallRing(1, 'new ring', shape);
+    const [first, second, late] = world.members;
+    assert.ok(first !== undefined && second !== undefined && late !== undefined);
+    await world.start([late.id]);
+    world.clock.setTimer(300, () => void late.start());
+    assert.equal((await askAt(world, at % 2 === 0 ? first : second, ...lines)).at(-1), '1');
+    assert.match(world.topology.history?.at(-1)?.text ?? '', /collections allowed/);
+  }
+});
