@@ -108,7 +108,8 @@ export class StoredPages {
     const { memtable } = engine;
     const key = this.#key.aim(db, id, number);
     const view = this.#view;
-    view.assume(storedBytes < 0 ? 0 : memtable.find(key), Math.max(storedBytes, 0));
+    // Even a new page may have a record: the absent one, if a write that created it was rolled back on this replica.
+    view.assume(memtable.find(key), Math.max(storedBytes, 0));
     if (draft === undefined) {
       const ref = engine.stage(key, view, ABSENT.length, false);
       copyBytes(ABSENT, 0, ABSENT.length, memtable.bytesOf(ref), memtable.recordAt(ref));
