@@ -31,9 +31,13 @@ import { benchResp } from './resp/resp.ts';
 import { parseReturnOptions, returnHelp } from './return/options.ts';
 import { benchReturn } from './return/return.ts';
 import { parseScaleOptions, scaleHelp } from './scale/options.ts';
+import { parseQueueOptions, queueHelp } from './queue/options.ts';
+import { benchQueue } from './queue/queue.ts';
 import { benchScale } from './scale/scale.ts';
 import { parseScriptOptions, scriptHelp } from './script/options.ts';
 import { benchScript } from './script/script.ts';
+import { benchCollections } from './collections/collections.ts';
+import { collectionsHelp, parseCollectionsOptions } from './collections/options.ts';
 
 const help = `npm run bench -- NAME [options]
 
@@ -41,6 +45,8 @@ const help = `npm run bench -- NAME [options]
   cluster   a ring beside Redis, Valkey, etcd, Cassandra, an earlier Torc and the floor
   pubsub    delivery of messages to many subscribers, beside Redis
   script    a rate limiter's Lua script on one node and on a ring, beside Redis
+  collections  hashes, lists, sets, sorted sets and streams on one node, beside Redis
+  queue     BullMQ's jobs a second on one node and on a ring, beside Redis
   scale     messages and syncs for a SET in simulated rings of 9, 30 and 100 nodes
   profile   where a node and a ring spend their processor time
   engine    the engine beside other stores that a program embeds: classic-level, lmdb, better-sqlite3
@@ -69,6 +75,8 @@ const benches: Readonly<Record<string, (args: readonly string[]) => Promise<void
   cluster: (args) => run(parseClusterOptions(args), clusterHelp, benchCluster),
   pubsub: (args) => run(parsePubSubOptions(args), pubsubHelp, benchPubSub),
   script: (args) => run(parseScriptOptions(args), scriptHelp, benchScript),
+  collections: (args) => run(parseCollectionsOptions(args), collectionsHelp, benchCollections),
+  queue: (args) => run(parseQueueOptions(args), queueHelp, benchQueue),
   scale: (args) => run(parseScaleOptions(args), scaleHelp, benchScale),
   profile: (args) => run(parseProfileOptions(args), profileHelp, benchProfile),
   engine: (args) => run(parseEngineOptions(args), engineHelp, benchEngine),

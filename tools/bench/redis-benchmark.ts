@@ -3,7 +3,8 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 
 export interface BenchmarkLoad {
-  readonly command: 'SET' | 'GET';
+  /** One of the program's own tests, or the words of any command, in which `__rand_int__` is a number below `keys`. */
+  readonly command: 'SET' | 'GET' | readonly string[];
   readonly pipeline: number;
   readonly valueBytes: number;
   readonly connections: number;
@@ -32,9 +33,10 @@ export async function runRedisBenchmark(
   const { command, connections, valueBytes, pipeline, keys, requests } = load;
   const address = ['-h', '127.0.0.1', '-p', String(port), ...flags];
   const shape = ['-c', String(connections), '-d', String(valueBytes), '-P', String(pipeline), '-r', String(keys)];
-  const args = [...address, ...shape, '-t', command.toLowerCase(), '-n', String(requests), '--csv'];
+  const words = typeof command === 'string' ? ['-t', command.toLowerCase()] : command;
+  const args = [...address, ...shape, '-n', String(requests), '--csv', ...words];
   const { stdout } = await run(program, args, { timeout: TIMEOUT_MS, killSignal: 'SIGKILL' });
-  return readCsv(stdout, command);
+  return readCsv(stdout, typeof command === 'string' ? command : command.join(' '));
 }
 
 /** The output has a heading and then one row for each command, with every cell quoted. */

@@ -122,7 +122,8 @@ function waitForScripts(call: Call, command: Command): Promise<Prepared> | undef
 /** Returns a promise if the command may create a collection, and the ring is about to allow that. */
 function waitForCollections({ node, session }: Call, command: Command): Promise<Prepared> | undefined {
   const queued = command.runsQueue === true ? session.transaction?.queue.map((one) => one.command) : undefined;
-  const mayCreate = (row: Command): boolean => row.script !== undefined || (row.writes && row.opensCollections === true);
+  const mayCreate = (row: Command): boolean =>
+    row.script !== undefined || (row.writes && row.opensCollections === true);
   return (queued ?? [command]).some(mayCreate) ? node.collectionGate.keeper?.wait()?.then(() => RETRY) : undefined;
 }
 

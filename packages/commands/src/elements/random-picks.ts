@@ -26,7 +26,13 @@ export function pickCountAt(call: Call, arg: number): Int64 {
  * Replies with an array of up to `count` distinct entries. A negative count asks for exactly that many, which may
  * repeat. `write` adds the entry at the map's cursor to the reply, as `width` elements of the array.
  */
-export function* replyPicks(call: Call, entries: VisibleEntries, count: number, width: number, write: () => void): Steps {
+export function* replyPicks(
+  call: Call,
+  entries: VisibleEntries,
+  count: number,
+  width: number,
+  write: () => void,
+): Steps {
   const picks = count < 0 ? -count : Math.min(count, entries.count);
   if (entries.count === 0) return call.reply.array(0);
   requireReplyRoom(picks * width);

@@ -144,9 +144,27 @@ const sintercard: Row = {
 };
 
 const OPERATIONS: readonly Operation[] = [
-  { name: 'sinter', result: 'the members that are in all given sets', complexity: PROBING, repeats: false, walk: intersect },
-  { name: 'sunion', result: 'the members that are in any given set', complexity: 'O(N log N)', repeats: true, walk: unite },
-  { name: 'sdiff', result: 'the members that are only in the first set', complexity: PROBING, repeats: false, walk: subtract },
+  {
+    name: 'sinter',
+    result: 'the members that are in all given sets',
+    complexity: PROBING,
+    repeats: false,
+    walk: intersect,
+  },
+  {
+    name: 'sunion',
+    result: 'the members that are in any given set',
+    complexity: 'O(N log N)',
+    repeats: true,
+    walk: unite,
+  },
+  {
+    name: 'sdiff',
+    result: 'the members that are only in the first set',
+    complexity: PROBING,
+    repeats: false,
+    walk: subtract,
+  },
 ];
 
 export const SET_ALGEBRA_ROWS: readonly Row[] = [...OPERATIONS.map(replyRow), ...OPERATIONS.map(storeRow), sintercard];

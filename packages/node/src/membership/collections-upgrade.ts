@@ -65,7 +65,8 @@ export class CollectionsUpgrade implements GateKeeper {
   wait(): Promise<void> | undefined {
     const { clock, peers } = this.#parts;
     this.#look();
-    const isExpected = peers.knownFeatures.lacking(COLLECTIONS).length === 0 && clock.monotonicMs() < this.#waitsUntilMs;
+    const isExpected =
+      peers.knownFeatures.lacking(COLLECTIONS).length === 0 && clock.monotonicMs() < this.#waitsUntilMs;
     return isExpected && !peers.isClosed ? sleep(clock, POLL_MS) : undefined;
   }
 

@@ -50,7 +50,12 @@ export interface FirstOptions {
 export function firstTopology(
   clusterId: string,
   members: readonly NewMember[],
-  { buckets = DEFAULT_BUCKETS, partitionBits = PARTITION_BITS, unsharded = [], isOneRelease = false }: FirstOptions = {},
+  {
+    buckets = DEFAULT_BUCKETS,
+    partitionBits = PARTITION_BITS,
+    unsharded = [],
+    isOneRelease = false,
+  }: FirstOptions = {},
 ): Topology {
   const [first, ...others] = members
     .map(({ id, host, rack, dc, weight }) => ({ id, host, rack, dc, weight }))

@@ -10,7 +10,14 @@ import { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { databaseListText } from './database-list.ts';
 import { sharesPort } from './founding.ts';
-import { candidateAt, type MemberChanges, type Order, refusalOfRelease, timed, type TimedPlan } from './member-changes.ts';
+import {
+  candidateAt,
+  type MemberChanges,
+  type Order,
+  refusalOfRelease,
+  timed,
+  type TimedPlan,
+} from './member-changes.ts';
 import type { ListedMember, MemberAddress } from './peer-list.ts';
 import type { Candidate } from './questions.ts';
 import { joiningNode } from './roster.ts';

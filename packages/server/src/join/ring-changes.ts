@@ -11,7 +11,14 @@ import type { RingView } from '@torc/node/membership/ring-view';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { sharesPort } from './founding.ts';
 import { admitted, answerOfMember, askAtPeerPort, type JoinAnswer, JoinRefusal } from './join-answer.ts';
-import { candidateAt, type MemberChanges, type Order, refusalOfRelease, timed, type TimedPlan } from './member-changes.ts';
+import {
+  candidateAt,
+  type MemberChanges,
+  type Order,
+  refusalOfRelease,
+  timed,
+  type TimedPlan,
+} from './member-changes.ts';
 import { addressText } from './node-address.ts';
 import { type ListedMember, type MemberAddress, MAX_MEMBERS } from './peer-list.ts';
 import type { Release } from './questions.ts';

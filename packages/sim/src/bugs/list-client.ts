@@ -15,7 +15,8 @@ const STEP_MS = 10;
 export async function askAt(world: ClusterWorld, member: SimMember, ...lines: string[]): Promise<string[]> {
   const connection = member.connectRaw();
   for (const line of lines) connection.send(commandBytes(line.split(' ')));
-  for (let ms = 0; ms < WITHIN_MS && connection.received.length < lines.length; ms += STEP_MS) await world.pass(STEP_MS);
+  for (let ms = 0; ms < WITHIN_MS && connection.received.length < lines.length; ms += STEP_MS)
+    await world.pass(STEP_MS);
   connection.close();
   return connection.received.map(replyText);
 }
@@ -28,7 +29,9 @@ export function elements(name: string, count: number): string {
 /** Returns the first fault in the trees of a collection on this member's own disk, or `undefined` if there is none. */
 export function faultOf({ running: { node } }: SimMember, db: number, key: string): string | undefined {
   try {
-    node.withLoaded(() => [...(node.keyspace.openCollection(db, asciiBytes(key), 0, key.length, new ReadView())?.pages() ?? [])]);
+    node.withLoaded(() => [
+      ...(node.keyspace.openCollection(db, asciiBytes(key), 0, key.length, new ReadView())?.pages() ?? []),
+    ]);
     return undefined;
   } catch (error) {
     if (!(error instanceof DamageError)) throw error;

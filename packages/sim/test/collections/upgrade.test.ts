@@ -9,7 +9,11 @@ test('a ring stores collections only once every member supports them, and then r
 });
 
 test('the first commands of a new ring wait until the voters allow collections', async () => {
-  const commands = [['RPUSH list a'], ['MULTI', 'RPUSH list a', 'EXEC'], ["EVAL return(redis.call('RPUSH',KEYS[1],1)) 1 list"]];
+  const commands = [
+    ['RPUSH list a'],
+    ['MULTI', 'RPUSH list a', 'EXEC'],
+    ["EVAL return(redis.call('RPUSH',KEYS[1],1)) 1 list"],
+  ];
   for (const [at, lines] of commands.entries()) {
     const shape = { racks: ['r', 'r', 'r'], partitionBits: 0, predatesCollections: true };
     const { world } = smallRing(1, 'new ring', shape);

@@ -1,0 +1,94 @@
+/** `npm run bench -- collections`: the rates of commands on the five types, on a standalone node beside Redis. */
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Cluster } from '../cluster/contenders/contender.ts';
+import {
+  alternate,
+  type Measurement,
+  measureOn,
+  type Pair,
+  startStandalonePair,
+  stopPair,
+  summaryOf,
+} from '../pair.ts';
+import { runRedisBenchmark } from '../redis-benchmark.ts';
+import { findServer } from '../redis-programs.ts';
+import { makeDataRoot, writeResult } from '../run-folder.ts';
+import type { CollectionsBenchOptions } from './options.ts';
+import { type CollectionRow, ROWS } from './rows.ts';
+
+const CONNECTIONS = 50;
+const WARM_PIPELINE = 32;
+
+export async function benchCollections(options: CollectionsBenchOptions): Promise<void> {
+  const redis = findServer(options.programs, 'redis');
+  if ('missing' in redis) throw new Error(redis.missing);
+  const dataRoot = makeDataRoot(options.dataFolder);
+  const rows: object[] = [];
+  console.log(`Collections on a standalone node, beside ${redis.software}`);
+  for (const name of options.rows) {
+    // Each row gets new servers, so that it does not pay for the compaction of another row's data.
+    mkdirSync(join(dataRoot, name));
+    const pair = await startStandalonePair(join(dataRoot, name), options.programs);
+    const row = ROWS[name] as CollectionRow;
+    const load = new RowLoad(row, options);
+    await load.warmUp(pair);
+    for (const pipeline of options.pipelines.toSorted((a, b) => b - a)) {
+      const measured = await load.compare(pair, pipeline);
+      const aim = row.writes && pipeline === 1 ? 1 : 0.7;
+      console.log(`${name}, pipeline ${pipeline}: ${summaryOf(measured)}; the aim is ${aim}`);
+      rows.push({ row: name, pipeline, ...measured });
+    }
+    await stopPair(pair);
+  }
+  writeResult(options.jsonFile, { bench: 'collections', redis: redis.software, connections: CONNECTIONS, rows });
+}
+
+class RowLoad {
+  readonly #row: CollectionRow;
+  readonly #options: CollectionsBenchOptions;
+  #newKeys = 0;
+
+  constructor(row: CollectionRow, options: CollectionsBenchOptions) {
+    this.#row = row;
+    this.#options = options;
+  }
+
+  async warmUp(pair: Pair): Promise<void> {
+    const { commands, fill, writes } = this.#row;
+    const { warmRequests } = this.#options;
+    for (const cluster of [pair.torc, pair.redis]) {
+      if (fill !== undefined) await this.#run(cluster, [fill], WARM_PIPELINE, warmRequests);
+      if (cluster === pair.torc)
+        await this.#run(cluster, commands, WARM_PIPELINE, writes ? warmRequests : warmRequests / 5);
+    }
+  }
+
+  /** Both servers get the same number of requests, which a trial on each of them determines. */
+  async compare(pair: Pair, pipeline: number): Promise<Pair<Measurement[]>> {
+    const { commands } = this.#row;
+    const { rounds, seconds, warmRequests } = this.#options;
+    const trial = await alternate(pair, 1, (cluster) => this.#run(cluster, commands, pipeline, warmRequests / 10));
+    const rate = Math.max(...[...trial.torc, ...trial.redis].map(({ opsPerSec }) => opsPerSec));
+    return alternate(pair, rounds, (cluster) =>
+      this.#run(cluster, commands, pipeline, (rate * seconds) / commands.length),
+    );
+  }
+
+  #run(cluster: Cluster, commands: readonly string[], pipeline: number, atLeast: number): Promise<Measurement> {
+    const { fill, range } = this.#row;
+    const key = fill === undefined ? `key:${(this.#newKeys += 1)}` : 'key';
+    const requests = Math.ceil(atLeast / (pipeline * CONNECTIONS)) * pipeline * CONNECTIONS;
+    return measureOn(cluster, async () => {
+      let seconds = 0;
+      for (const line of commands) {
+        const command = line.replace('KEY', key).split(' ');
+        const load = { command, pipeline, valueBytes: 1, connections: CONNECTIONS, keys: range, requests };
+        const result = await runRedisBenchmark(this.#options.programs.benchmark, cluster.ports[0] as number, load);
+        seconds += requests / result.opsPerSec;
+      }
+      const operations = requests * commands.length;
+      return { operations, opsPerSec: operations / seconds };
+    });
+  }
+}
