@@ -9,10 +9,13 @@ import { LEVEL_ROWS } from './connection/level.ts';
 import { PING_ROWS } from './connection/ping.ts';
 import { time } from './connection/time.ts';
 import { wait } from './connection/wait.ts';
+import { GEOADD_ROWS } from './geo/geoadd.ts';
+import { GEOSEARCH_ROWS } from './geo/geosearch.ts';
 import { HEXPIRE_ROWS } from './hashes/hexpire.ts';
 import { HGET_ROWS } from './hashes/hget.ts';
 import { HSET_ROWS } from './hashes/hset.ts';
 import { HSETEX_ROWS } from './hashes/hsetex.ts';
+import { HYPERLOGLOG_ROWS } from './hyperloglog/pfadd.ts';
 import { DEL_ROWS } from './keys/del.ts';
 import { EXPIRE_ROWS } from './keys/expire.ts';
 import { FLUSH_ROWS } from './keys/flush.ts';
@@ -31,6 +34,7 @@ import { script } from './scripting/script.ts';
 import { SET_ALGEBRA_ROWS } from './sets/algebra.ts';
 import { SADD_ROWS } from './sets/sadd.ts';
 import { SMEMBERS_ROWS } from './sets/smembers.ts';
+import { SORTED_SET_ROWS } from './sorted-sets/sorted-set-rows.ts';
 import { COUNTER_ROWS } from './strings/counter.ts';
 import { DELEX_ROWS } from './strings/delex.ts';
 import { GET_ROWS } from './strings/get.ts';
@@ -53,6 +57,9 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...family('generic', [...DEL_ROWS, ...EXPIRE_ROWS, ...RENAME_ROWS, ...TTL_ROWS, object]),
   ...family('generic', [...FLUSH_ROWS, ...KEYS_ROWS, scan, swapdb]),
   ...family('list', LIST_ROWS),
+  ...family('sorted-set', SORTED_SET_ROWS),
+  ...family('geo', [...GEOADD_ROWS, ...GEOSEARCH_ROWS]),
+  ...family('hyperloglog', HYPERLOGLOG_ROWS),
   ...family('transactions', [...EXEC_ROWS, ...WATCH_ROWS]),
   ...family('pubsub', [...PUBLISH_ROWS, pubsub]),
   ...family('scripting', [...EVAL_ROWS, functionCommand, script]),

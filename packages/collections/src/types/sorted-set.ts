@@ -24,6 +24,11 @@ export const SORTED_SET_SHAPE: Shape = shapeOf(SORTED_SET, 2);
 const ORDER = 0;
 const INDEX = 1;
 
+interface ScoredMember {
+  readonly member: Span;
+  readonly score: number;
+}
+
 /** Walks the members in the order of their scores. The rules of `Cursor` apply to its position and its spans. */
 export class MemberCursor {
   readonly #cursor: Cursor;
@@ -58,8 +63,9 @@ export class MemberCursor {
 
 export class SortedSet {
   readonly collection: Collection;
+  /** Moves by rank. `current` returns its member. The other methods of this class also move it. */
+  readonly cursor: Cursor;
   readonly #order: Tree;
-  readonly #cursor: Cursor;
   #openedIndex: FieldMap | undefined;
   /** The result of the last call of `score`. */
   #found: number | undefined;
@@ -71,7 +77,7 @@ export class SortedSet {
   constructor(collection: Collection) {
     this.collection = collection;
     this.#order = collection.tree(ORDER);
-    this.#cursor = this.#order.cursor();
+    this.cursor = this.#order.cursor();
   }
 
   get count(): number {
@@ -85,7 +91,7 @@ export class SortedSet {
 
   /** Adds the member that was just passed to `score`, or changes its score. It must not point into this collection. */
   put(member: Span, score: number): void {
-    const cursor = this.#cursor;
+    const { cursor } = this;
     const { head } = this.collection;
     if (this.#found !== undefined) {
       this.#moveToFound(member);
@@ -111,7 +117,7 @@ export class SortedSet {
   delete(member: Span): boolean {
     if (this.score(member) === undefined) return false;
     this.#moveToFound(member);
-    this.#cursor.remove();
+    this.cursor.remove();
     if (this.#isInIndex) this.#index.remove();
     return true;
   }
@@ -119,21 +125,21 @@ export class SortedSet {
   rank(member: Span): number | undefined {
     if (this.score(member) === undefined) return undefined;
     this.#moveToFound(member);
-    return this.#cursor.rank();
+    return this.cursor.rank();
   }
 
   /** The number of members whose score is lower than `score`, or also equal if `includesEqual` is set. */
   countBelow(score: number, includesEqual: boolean): number {
     if (score === -Infinity && !includesEqual) return 0;
     if (score === Infinity && includesEqual) return this.count;
-    this.#cursor.find(includesEqual ? keyAfterScore(score) : orderKey(score, EMPTY));
-    return this.#cursor.rank();
+    this.cursor.find(includesEqual ? keyAfterScore(score) : orderKey(score, EMPTY));
+    return this.cursor.rank();
   }
 
   /** Like `countBelow`, for the position of a member with this score, which need not exist. */
   countBefore(score: number, member: Span, includesEqual: boolean): number {
-    const isPresent = this.#cursor.find(orderKey(score, member));
-    return this.#cursor.rank() + (isPresent && includesEqual ? 1 : 0);
+    const isPresent = this.cursor.find(orderKey(score, member));
+    return this.cursor.rank() + (isPresent && includesEqual ? 1 : 0);
   }
 
   /** Returns a cursor whose first `next` moves to this rank. */
@@ -141,14 +147,20 @@ export class SortedSet {
     return new MemberCursor(this.#order, rank, isReverse);
   }
 
-  /** Removes the member at a rank, after passing it to `visit`. */
-  take(rank: number, visit: (member: Span, score: number) => void): void {
-    const cursor = this.#cursor;
-    cursor.seekRank(rank);
-    const key = cursor.key();
-    visit(key.slice(SCORE_BYTES), readScore(key));
-    this.#unindex(key);
-    cursor.remove();
+  current(): ScoredMember {
+    const key = this.cursor.key();
+    return { member: key.slice(SCORE_BYTES), score: readScore(key) };
+  }
+
+  /** Moves the cursor to a rank, which must exist, and returns its member. */
+  at(rank: number): ScoredMember {
+    this.cursor.seekRank(rank);
+    return this.current();
+  }
+
+  removeCurrent(): void {
+    this.#unindex(this.cursor.key());
+    this.cursor.remove();
   }
 
   /** Removes `count` members from rank `first` on. A large range costs O(log n), and leaves stale index entries. */
@@ -167,7 +179,7 @@ export class SortedSet {
     return index.scan(from, count, () => {
       const member = index.field();
       const score = readScore(index.value());
-      if (index.count === this.count || this.#cursor.find(orderKey(score, member))) visit(member, score);
+      if (index.count === this.count || this.cursor.find(orderKey(score, member))) visit(member, score);
     });
   }
 
@@ -176,8 +188,8 @@ export class SortedSet {
   }
 
   #scanHead(member: Span): number | undefined {
-    this.#isAtMember = this.#cursor.findUnsorted(member, SCORE_BYTES);
-    return this.#isAtMember ? readScore(this.#cursor.key()) : undefined;
+    this.#isAtMember = this.cursor.findUnsorted(member, SCORE_BYTES);
+    return this.#isAtMember ? readScore(this.cursor.key()) : undefined;
   }
 
   #lookUp(member: Span): number | undefined {
@@ -187,12 +199,12 @@ export class SortedSet {
     if (!this.#isInIndex) return undefined;
     const score = readScore(index.value());
     if (index.count === this.count) return score;
-    this.#isAtMember = this.#cursor.find(orderKey(score, member));
+    this.#isAtMember = this.cursor.find(orderKey(score, member));
     return this.#isAtMember ? score : undefined;
   }
 
   #moveToFound(member: Span): void {
-    if (this.#isAtMember || this.#cursor.find(orderKey(this.#found as number, member))) return;
+    if (this.#isAtMember || this.cursor.find(orderKey(this.#found as number, member))) return;
     throw new BrokenCollection('an indexed member is missing from the order tree');
   }
 
@@ -203,7 +215,7 @@ export class SortedSet {
 
   #buildIndex(): void {
     this.collection.head.setHashed();
-    const cursor = this.#cursor;
+    const { cursor } = this;
     for (let isAtEntry = cursor.seekRank(0); isAtEntry; isAtEntry = cursor.next()) {
       const key = cursor.key().copy();
       this.#index.set(key.slice(SCORE_BYTES), key.slice(0, SCORE_BYTES));

@@ -34,7 +34,7 @@ export class ElementScan {
    * Parses the options, and replies with one page. `write` is called with the map's cursor at each matching entry, and
    * returns the number of values that it has added to the reply.
    */
-  replyPage(map: FieldMap, write: () => number, acceptsNoValues = false): void {
+  replyPage(map: Pick<FieldMap, 'scan' | 'field'>, write: () => number, acceptsNoValues = false): void {
     this.#parseOptions(acceptsNoValues);
     const glob = this.#glob;
     let length = 0;

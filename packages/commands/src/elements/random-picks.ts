@@ -1,11 +1,11 @@
-/** The count argument and the reply that HRANDFIELD and SRANDMEMBER share. */
+/** The count argument and the reply that HRANDFIELD, SRANDMEMBER and ZRANDMEMBER share. */
 import { MAX_REPLY_BYTES, ReplyTooLong } from '@torc/wire/resp/reply-buffer';
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
 import type { Steps } from '../slicing/sliced.ts';
 import { type Int64, INT64_MAX, INT64_MIN } from '../values/int64.ts';
-import type { VisibleEntries } from './visible-entries.ts';
+import type { Ranked, VisibleEntries } from './visible-entries.ts';
 
 /** The size of an empty bulk string. */
 const MIN_VALUE_BYTES = 6;
@@ -28,7 +28,7 @@ export function pickCountAt(call: Call, arg: number): Int64 {
  */
 export function* replyPicks(
   call: Call,
-  entries: VisibleEntries,
+  entries: VisibleEntries<Ranked>,
   count: number,
   width: number,
   write: () => void,
@@ -42,7 +42,7 @@ export function* replyPicks(
 }
 
 /** Replies with one entry, or with a null if there is none. */
-export function* replyOnePick(call: Call, entries: VisibleEntries, write: () => void): Steps {
+export function* replyOnePick(call: Call, entries: VisibleEntries<Ranked>, write: () => void): Steps {
   if (entries.count === 0) return call.reply.null();
   yield* entries.pickRepeated(() => call.server.random(), 1, write);
 }

@@ -1,18 +1,20 @@
-/** Walks and samples the entries of a hash or set, without the expired fields that a hash may still store. */
+/** Walks and samples the entries of a collection, without the expired fields that a hash may still store. */
 import type { FieldMap } from '@torc/collections/field-map';
 import type { Steps } from '../slicing/sliced.ts';
 
 /** The number of entries that a sliced command handles between two yields. */
 export const STEP_ENTRIES = 64;
 
-export class VisibleEntries {
-  readonly map: FieldMap;
+export type Ranked = Pick<FieldMap, 'cursor' | 'count'>;
+
+export class VisibleEntries<Entries extends Ranked = FieldMap> {
+  readonly map: Entries;
   readonly count: number;
   readonly #isHidden: (() => boolean) | undefined;
   #steps = 0;
 
   /** `isHidden` judges the entry at the map's cursor. It is false for exactly `count` entries. */
-  constructor(map: FieldMap, count: number = map.count, isHidden?: () => boolean) {
+  constructor(map: Entries, count: number = map.count, isHidden?: () => boolean) {
     this.map = map;
     this.count = count;
     this.#isHidden = count < map.count ? isHidden : undefined;

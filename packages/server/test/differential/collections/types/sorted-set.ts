@@ -1,15 +1,89 @@
 /** Generates and compares the commands on sorted sets. */
 import { sameShape, scanStep } from '../../rule.ts';
-import type { Suite } from '../suite.ts';
+import type { Draw } from '../draw.ts';
+import type { Suite, Words } from '../suite.ts';
+
+const ODD_SCORES = ['', '(', ' 2', '0x10', '1e400', '1e-400', '4.9e-324', '1e17', '9007199254740993', '-infinity'];
+
+/** All scores of this key are equal. Otherwise Redis's answer to a range of names depends on chance. */
+const LEX_KEY = '{t}names';
+
+function score(draw: Draw): string {
+  return draw.random.chance(5) ? draw.random.pick(ODD_SCORES) : draw.double();
+}
+
+/** The bounds of a range, mostly in ascending order. */
+function bounds(draw: Draw, by: string): string[] {
+  const { random } = draw;
+  if (by === 'RANK') return [draw.integer(), draw.integer()];
+  if (by === 'BYLEX') {
+    const bound = (): string => random.pick(['[', '[', '(', '(', '(', '[', '-', '']) + draw.element();
+    return [random.chance(25) ? '-' : bound(), random.chance(25) ? '+' : bound()];
+  }
+  const scores = [score(draw), score(draw)].sort((a, b) => Number(a) - Number(b));
+  return scores.map((text) => (random.chance(30) ? `(${text}` : text));
+}
+
+function limit(draw: Draw): Words {
+  return draw.maybe('LIMIT', String(draw.random.int(6) - 1), draw.integer());
+}
+
+function range(by: string, isReverse = false, hasOptions = true): (draw: Draw) => Words {
+  return (draw) => {
+    const ends = bounds(draw, by);
+    const options = hasOptions ? [...limit(draw), ...(by === 'BYLEX' ? [] : draw.maybe('WITHSCORES'))] : [];
+    return [by === 'BYLEX' ? LEX_KEY : draw.key(), ...(isReverse ? ends.toReversed() : ends), ...options];
+  };
+}
+
+function anyRange(draw: Draw): Words {
+  const by = draw.random.pick(['RANK', 'BYSCORE', 'BYLEX']);
+  const reverse = draw.maybe('REV');
+  const words = range(by, reverse.length > 0, draw.random.chance(by === 'RANK' ? 30 : 70))(draw);
+  return [...words, ...(by === 'RANK' ? [] : [by]), ...reverse];
+}
+
+function combination(draw: Draw): Words {
+  const keys = draw.several(3, () => (draw.random.chance(20) ? draw.keyOf('set') : draw.key()));
+  return [
+    String(keys.length),
+    ...keys,
+    ...draw.maybe('WEIGHTS', ...keys.map(() => draw.double())),
+    ...draw.maybe('AGGREGATE', draw.random.pick(['SUM', 'MIN', 'MAX'])),
+  ];
+}
 
 export const SORTED_SET: Suite = {
   group: 'sorted-set',
   type: 'zset',
-  grow: (key, draw) => ['ZADD', key, ...draw.several(20, () => [String(draw.random.int(20)), draw.element()])],
+  grow(key, draw) {
+    if (draw.random.chance(25)) return ['ZADD', LEX_KEY, ...draw.several(20, () => ['1', draw.element()])];
+    return ['ZADD', key, ...draw.several(20, () => [String(draw.random.int(20)), draw.element()])];
+  },
   dump: (key) => [
     ['ZCARD', key],
     ['ZRANGE', key, '0', '-1', 'WITHSCORES'],
   ],
+  value: ({ name }, draw, row) => {
+    if (name === 'count' && row.name === 'zrandmember') return draw.smallInteger();
+    return name === 'score' || name === 'increment' ? score(draw) : undefined;
+  },
+  calls: {
+    zcount: range('BYSCORE', false, false),
+    zlexcount: range('BYLEX', false, false),
+    zrange: anyRange,
+    zrangebylex: range('BYLEX'),
+    zrangebyscore: range('BYSCORE'),
+    zrangestore: (draw) => [draw.key(), ...anyRange(draw)],
+    zremrangebylex: range('BYLEX', false, false),
+    zremrangebyscore: range('BYSCORE', false, false),
+    zrevrangebylex: range('BYLEX', true),
+    zrevrangebyscore: range('BYSCORE', true),
+    zinter: (draw) => [...combination(draw), ...draw.maybe('WITHSCORES')],
+    zinterstore: (draw) => [draw.key(), ...combination(draw)],
+    zunion: (draw) => [...combination(draw), ...draw.maybe('WITHSCORES')],
+    zunionstore: (draw) => [draw.key(), ...combination(draw)],
+  },
   rules: {
     zscan: scanStep(2),
     zrandmember: sameShape('the result is random'),

@@ -1,0 +1,112 @@
+/** Distances on a spherical Earth, and the cells that cover a circle or a box. All lengths are in metres. */
+import { type Bounds, boundsOf, type Cell, cellAt, FINEST_LEVEL, type Position } from './geohash.ts';
+
+export type Outline = { readonly radiusM: number } | { readonly widthM: number; readonly heightM: number };
+
+export interface Area {
+  readonly centre: Position;
+  readonly outline: Outline;
+}
+
+/** The radius that Redis assumes. */
+const EARTH_RADIUS_M = 6372797.560856;
+/** Half the width of the Web Mercator map. */
+const HALF_MAP_M = 20037726.37;
+const RADIANS_PER_DEGREE: number = Math.PI / 180;
+
+/** The steps east and north to a cell and its neighbours. Unsorted results have this order, as in Redis. */
+const NEIGHBOURS = [
+  [0, 0],
+  [0, 1],
+  [0, -1],
+  [1, 0],
+  [-1, 0],
+  [1, 1],
+  [-1, 1],
+  [1, -1],
+  [-1, -1],
+] as const;
+
+/** The great-circle distance, by the haversine formula. */
+export function distanceM(from: Position, to: Position): number {
+  const across = Math.sin((radians(to.longitude) - radians(from.longitude)) / 2);
+  if (across === 0) return meridianDistanceM(from, to);
+  const along = Math.sin((radians(to.latitude) - radians(from.latitude)) / 2);
+  const haversine = along * along + Math.cos(radians(from.latitude)) * Math.cos(radians(to.latitude)) * across * across;
+  return 2 * EARTH_RADIUS_M * Math.asin(Math.min(1, Math.sqrt(haversine)));
+}
+
+/** Returns a position's distance from the centre, or `undefined` if it lies outside the area. */
+export function distanceWithinM({ centre, outline }: Area, position: Position): number | undefined {
+  if ('radiusM' in outline) {
+    const distance = distanceM(centre, position);
+    return distance > outline.radiusM ? undefined : distance;
+  }
+  if (meridianDistanceM(centre, position) > outline.heightM / 2) return undefined;
+  const onMeridian = { longitude: centre.longitude, latitude: position.latitude };
+  return distanceM(position, onMeridian) > outline.widthM / 2 ? undefined : distanceM(centre, position);
+}
+
+/** Returns up to nine different cells: the one with the centre, and the neighbours into which the area reaches. */
+export function coveringCells(area: Area): Cell[] {
+  const bounds = boundsAround(area);
+  let middle = cellAt(area.centre, levelFor(area));
+  if (middle.level > 1 && !neighboursCover(middle, bounds)) middle = cellAt(area.centre, middle.level - 1);
+  const own = boundsOf(middle);
+  const cells: Cell[] = [];
+  for (const [east, north] of NEIGHBOURS) {
+    const isBeyond =
+      (east < 0 && own.west < bounds.west) ||
+      (east > 0 && own.east > bounds.east) ||
+      (north < 0 && own.south < bounds.south) ||
+      (north > 0 && own.north > bounds.north);
+    const cell = neighbourOf(middle, east, north);
+    const isListed = cells.some(({ column, row }) => column === cell.column && row === cell.row);
+    if (!isListed && (middle.level === 1 || !isBeyond)) cells.push(cell);
+  }
+  return cells;
+}
+
+/** Estimates the finest level at which nine cells cover the area. Cells are narrower near the poles. */
+function levelFor({ centre, outline }: Area): number {
+  const reachM = 'radiusM' in outline ? outline.radiusM : Math.hypot(outline.widthM / 2, outline.heightM / 2);
+  if (reachM === 0) return FINEST_LEVEL;
+  const latitude = Math.abs(centre.latitude);
+  let level = latitude > 80 ? -3 : latitude > 66 ? -2 : -1;
+  for (let sizeM = reachM; sizeM < HALF_MAP_M && level < FINEST_LEVEL; sizeM *= 2) level += 1;
+  return Math.max(1, level);
+}
+
+function boundsAround({ centre: { longitude, latitude }, outline }: Area): Bounds {
+  const [eastM, northM] =
+    'radiusM' in outline ? [outline.radiusM, outline.radiusM] : [outline.widthM / 2, outline.heightM / 2];
+  const northward = northM / EARTH_RADIUS_M / RADIANS_PER_DEGREE;
+  const poleward = latitude < 0 ? latitude - northward : latitude + northward;
+  const eastward = eastM / EARTH_RADIUS_M / Math.cos(radians(poleward)) / RADIANS_PER_DEGREE;
+  return {
+    west: longitude - eastward,
+    east: longitude + eastward,
+    south: latitude - northward,
+    north: latitude + northward,
+  };
+}
+
+function neighboursCover(middle: Cell, bounds: Bounds): boolean {
+  const { north, east } = boundsOf(neighbourOf(middle, 1, 1));
+  const { south, west } = boundsOf(neighbourOf(middle, -1, -1));
+  return !(north < bounds.north || south > bounds.south || east < bounds.east || west > bounds.west);
+}
+
+/** The grid wraps around in both directions. */
+function neighbourOf({ level, column, row }: Cell, east: number, north: number): Cell {
+  const moved = (index: number, step: number): number => (step === 0 ? index : (index + step) & (2 ** level - 1));
+  return { level, column: moved(column, east), row: moved(row, north) };
+}
+
+function meridianDistanceM(from: Position, to: Position): number {
+  return EARTH_RADIUS_M * Math.abs(radians(to.latitude) - radians(from.latitude));
+}
+
+function radians(degrees: number): number {
+  return degrees * RADIANS_PER_DEGREE;
+}

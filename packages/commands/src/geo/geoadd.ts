@@ -1,0 +1,99 @@
+/** GEOADD, GEOPOS, GEOHASH and GEODIST. A geospatial index is a sorted set whose scores encode positions. */
+import type { SortedSet } from '@torc/collections/types/sorted-set';
+import { SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { argSpan } from '../collection-access.ts';
+import { lookUpSortedSet } from '../sorted-sets/access.ts';
+import { addMembers, CH, NX, optionFlagAt, XX } from '../sorted-sets/zadd.ts';
+import type { Row } from '../table/row.ts';
+import { distanceM } from './area.ts';
+import { positionAt, replyDistance, replyPosition, UNIT_SYNTAX, unitAt } from './geo-values.ts';
+import { geohashText, type Position, positionOf, scoreOf } from './geohash.ts';
+
+const READS_MEMBERS: Pick<Row, 'since' | 'flags' | 'keySpecs' | 'complexity'> = {
+  since: '3.2.0',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'] }],
+  complexity: 'O(log N) for each member',
+};
+
+/** Returns the position of the member in an argument, or `undefined` if it is absent. */
+export function memberPosition(call: Call, set: SortedSet | undefined, arg: number): Position | undefined {
+  const score = set?.score(argSpan(call, arg));
+  return score === undefined ? undefined : positionOf(score);
+}
+
+const geoadd: Row = {
+  name: 'geoadd',
+  since: '3.2.0',
+  summary: 'Adds members with positions to a sorted set, or moves them.',
+  complexity: 'O(log N) for each member',
+  syntax: 'key [NX | XX] [CH] {longitude:double latitude:double member} ...',
+  writes: true,
+  flags: ['denyoom'],
+  keySpecs: [{ flags: ['RW', 'update'] }],
+  run(call): void {
+    const { count } = call.args;
+    let options = 0;
+    let first = 2;
+    for (; (optionFlagAt(call, first) & (NX | XX | CH)) !== 0; first += 1) options |= optionFlagAt(call, first);
+    const hasTriples = first < count && (count - first) % 3 === 0;
+    if (!hasTriples || (options & (NX | XX)) === (NX | XX)) return call.reply.error(SYNTAX_ERROR);
+    const scores: number[] = [];
+    for (let arg = first; arg < count; arg += 3) scores.push(scoreOf(positionAt(call, arg)));
+    addMembers(call, options, scores, 3);
+  },
+};
+
+const geopos: Row = {
+  ...READS_MEMBERS,
+  name: 'geopos',
+  summary: 'Returns the longitudes and latitudes of members.',
+  syntax: 'key [member ...]',
+  run(call): void {
+    const { args, reply } = call;
+    const set = lookUpSortedSet(call, 1);
+    reply.array(args.count - 2);
+    for (let arg = 2; arg < args.count; arg += 1) {
+      const position = memberPosition(call, set, arg);
+      if (position === undefined) reply.nullArray();
+      else replyPosition(reply, position);
+    }
+  },
+};
+
+const geohash: Row = {
+  ...READS_MEMBERS,
+  name: 'geohash',
+  summary: 'Returns the positions of members as geohash strings.',
+  syntax: 'key [member ...]',
+  run(call): void {
+    const { args, reply } = call;
+    const set = lookUpSortedSet(call, 1);
+    reply.array(args.count - 2);
+    for (let arg = 2; arg < args.count; arg += 1) {
+      const position = memberPosition(call, set, arg);
+      if (position === undefined) reply.null();
+      else reply.byteString(geohashText(position));
+    }
+  },
+};
+
+const geodist: Row = {
+  ...READS_MEMBERS,
+  name: 'geodist',
+  summary: 'Returns the distance between two members.',
+  syntax: `key member1 member2 [${UNIT_SYNTAX}]`,
+  run(call): void {
+    const { args, reply } = call;
+    if (args.count > 5) return reply.error(SYNTAX_ERROR);
+    const unitM = args.count === 5 ? unitAt(call, 4) : 1;
+    const set = lookUpSortedSet(call, 1);
+    const from = memberPosition(call, set, 2);
+    const to = memberPosition(call, set, 3);
+    if (from === undefined || to === undefined) reply.null();
+    else replyDistance(reply, distanceM(from, to) / unitM);
+  },
+};
+
+export const GEOADD_ROWS: readonly Row[] = [geoadd, geopos, geohash, geodist];

@@ -1,0 +1,119 @@
+/** Computes unions, intersections and differences of sorted sets and sets, by walking some and probing the others. */
+import type { Collection } from '@torc/collections/collection';
+import type { Span } from '@torc/collections/pages/span';
+import { MemberSet } from '@torc/collections/types/set';
+import type { Steps } from '../slicing/sliced.ts';
+import { MEMBERS_PER_STEP } from './access.ts';
+
+/** The part of `SortedSet` that an input needs. */
+export interface Source {
+  readonly count: number;
+  score(member: Span): number | undefined;
+  from(rank: 0): { next(): boolean; readonly member: Span; readonly score: number };
+}
+
+/** The part of `SortedSet` that a result needs. `put` always follows `score` of the same member. */
+export interface Result {
+  readonly count: number;
+  score(member: Span): number | undefined;
+  put(member: Span, score: number): void;
+}
+
+export interface Input {
+  /** Undefined if the key has no value. */
+  readonly source: Source | undefined;
+  readonly weight: number;
+}
+
+export interface Combination {
+  readonly inputs: readonly Input[];
+  readonly aggregate: 'sum' | 'min' | 'max';
+  /** An intersection ends when it has this many members. */
+  readonly limit: number;
+}
+
+/** Presents a set as a sorted set whose scores are all 1. */
+export function sourceOfSet(collection: Collection): Source {
+  const set = new MemberSet(collection);
+  const { map } = set;
+  return {
+    count: set.count,
+    score: (member) => (set.has(member) ? 1 : undefined),
+    from(): ReturnType<Source['from']> {
+      let isStarted = false;
+      return {
+        score: 1,
+        get member(): Span {
+          return map.field();
+        },
+        next(): boolean {
+          if (isStarted) return map.cursor.next();
+          isStarted = true;
+          return map.cursor.seekRank(0);
+        },
+      };
+    },
+  };
+}
+
+export function* union({ inputs, aggregate }: Combination, result: Result): Steps {
+  let work = 0;
+  for (const { source, weight } of smallestFirst(inputs)) {
+    for (const members = source?.from(0); members?.next() === true; ) {
+      const { member } = members;
+      const weighted = orZero(members.score * weight);
+      const old = result.score(member);
+      const score = old === undefined ? weighted : aggregated(aggregate, old, weighted);
+      if (score !== old) result.put(member, score);
+      if (++work % MEMBERS_PER_STEP === 0) yield;
+    }
+  }
+}
+
+export function* intersection({ inputs, aggregate, limit }: Combination, result: Result): Steps {
+  const [{ source, weight }, ...others] = smallestFirst(inputs) as [Input, ...Input[]];
+  let work = 0;
+  for (const members = source?.from(0); result.count < limit && members?.next() === true; ) {
+    const { member } = members;
+    let score: number | undefined = orZero(members.score * weight);
+    for (let at = 0; at < others.length && score !== undefined; at += 1) {
+      const other = others[at] as Input;
+      const found = other.source?.score(member);
+      score = found === undefined ? undefined : aggregated(aggregate, score, found * other.weight);
+      if (++work % MEMBERS_PER_STEP === 0) yield;
+    }
+    if (score !== undefined && result.score(member) === undefined) result.put(member, score);
+    if (++work % MEMBERS_PER_STEP === 0) yield;
+  }
+}
+
+export function* difference({ inputs }: Combination, result: Result): Steps {
+  const [first, ...rest] = inputs.map(({ source }) => source);
+  const others = rest.filter((source) => source !== undefined);
+  let work = 0;
+  for (const members = first?.from(0); members?.next() === true; ) {
+    const { member } = members;
+    let isKept = true;
+    for (let at = 0; at < others.length && isKept; at += 1) {
+      isKept = (others[at] as Source).score(member) === undefined;
+      if (++work % MEMBERS_PER_STEP === 0) yield;
+    }
+    if (isKept && result.score(member) === undefined) result.put(member, members.score);
+    if (++work % MEMBERS_PER_STEP === 0) yield;
+  }
+}
+
+/** Redis also adds scores in this order, which decides how a sum is rounded. */
+function smallestFirst(inputs: readonly Input[]): Input[] {
+  return inputs.toSorted((a, b) => (a.source?.count ?? 0) - (b.source?.count ?? 0));
+}
+
+function aggregated(aggregate: Combination['aggregate'], total: number, score: number): number {
+  if (aggregate === 'sum') return orZero(total + score);
+  return (aggregate === 'min' ? score < total : score > total) ? score : total;
+}
+
+/** An infinite score times 0, and the sum of opposite infinities, count as 0. */
+function orZero(score: number): number {
+  return Number.isNaN(score) ? 0 : score;
+}

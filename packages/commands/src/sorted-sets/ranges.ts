@@ -1,0 +1,103 @@
+/** Parses ranges of ranks, scores or members, and finds the ranks that they cover in O(log n). */
+import type { Span } from '@torc/collections/pages/span';
+import type { SortedSet } from '@torc/collections/types/sorted-set';
+import { NOT_AN_INTEGER } from '../args.ts';
+import type { Call } from '../call.ts';
+import { argSpan } from '../collection-access.ts';
+import { clampToSafe } from '../values/int64.ts';
+import type { Ranks } from './access.ts';
+import { type ScoreBound, scoreBoundAt } from './scores.ts';
+
+/** One end of a range of members. `-` and `+` lie before and after all members. */
+type LexBound = '-' | '+' | { readonly member: Span; readonly isExclusive: boolean };
+
+interface LexRange {
+  readonly by: 'lex';
+  readonly min: LexBound;
+  readonly max: LexBound;
+}
+
+export type Range =
+  | { readonly by: 'rank'; readonly start: number; readonly stop: number }
+  | { readonly by: 'score'; readonly min: ScoreBound; readonly max: ScoreBound }
+  | LexRange;
+
+/** The direction of a walk through a range, and its LIMIT. A negative `limit` means all members. */
+export interface Window {
+  readonly isReverse: boolean;
+  readonly offset: number;
+  readonly limit: number;
+}
+
+export const WHOLE: Window = { isReverse: false, offset: 0, limit: -1 };
+const NO_RANKS: Ranks = { first: 0, count: 0 };
+
+/** Parses the arguments `arg` and `arg + 1`. A string result is the error reply. */
+export function rangeAt(call: Call, arg: number, by: Range['by'], isReverse = false): Range | string {
+  if (by === 'rank') {
+    const start = call.int64(arg);
+    const stop = call.int64(arg + 1);
+    if (start === undefined || stop === undefined) return NOT_AN_INTEGER;
+    return { by, start: clampToSafe(start), stop: clampToSafe(stop) };
+  }
+  const minArg = isReverse ? arg + 1 : arg;
+  const maxArg = isReverse ? arg : arg + 1;
+  if (by === 'score') {
+    const min = scoreBoundAt(call.args, minArg);
+    const max = scoreBoundAt(call.args, maxArg);
+    return min === undefined || max === undefined ? 'ERR min or max is not a float' : { by, min, max };
+  }
+  const min = lexBoundOf(argSpan(call, minArg));
+  const max = lexBoundOf(argSpan(call, maxArg));
+  return min === undefined || max === undefined ? 'ERR min or max not valid string range item' : { by, min, max };
+}
+
+function lexBoundOf(text: Span): LexBound | undefined {
+  const mark = text.length === 0 ? '' : String.fromCharCode(text.bytes[text.start] as number);
+  if (mark === '(' || mark === '[') return { member: text.slice(1), isExclusive: mark === '(' };
+  // Redis reads these two as C strings.
+  const isAlone = text.length === 1 || text.bytes[text.start + 1] === 0;
+  return isAlone && (mark === '-' || mark === '+') ? mark : undefined;
+}
+
+export function ranksOf(set: SortedSet, range: Range, window: Window): Ranks {
+  if (range.by === 'lex') return lexRanks(set, range, window);
+  if (range.by === 'score') {
+    const { min, max } = range;
+    return limited(set.countBelow(min.score, min.isExclusive), set.countBelow(max.score, !max.isExclusive), window);
+  }
+  const start = range.start < 0 ? Math.max(0, set.count + range.start) : range.start;
+  const end = Math.min(set.count, (range.stop < 0 ? set.count + range.stop : range.stop) + 1);
+  return start >= end ? NO_RANKS : { first: window.isReverse ? set.count - end : start, count: end - start };
+}
+
+/** Applies a window to the ranks in `[first, end)`. */
+function limited(first: number, end: number, { isReverse, offset, limit }: Window): Ranks {
+  const count = Math.min(end - first - offset, limit < 0 ? Infinity : limit);
+  if (offset < 0 || count <= 0) return NO_RANKS;
+  return { first: isReverse ? end - offset - count : first + offset, count };
+}
+
+/** Ranges of names are defined only if the names are in order, which equal scores guarantee. */
+function lexRanks(set: SortedSet, { min, max }: LexRange, window: Window): Ranks {
+  const { score } = set.at(0);
+  const hasOneScore = set.at(set.count - 1).score === score;
+  const rankOf = (bound: LexBound, isMax: boolean): number => {
+    if (typeof bound === 'string') return bound === '-' ? 0 : set.count;
+    const includesEqual = bound.isExclusive !== isMax;
+    return hasOneScore ? set.countBefore(score, bound.member, includesEqual) : bisect(set, bound.member, includesEqual);
+  };
+  return limited(rankOf(min, false), rankOf(max, true), window);
+}
+
+/** Counts the members before a name, whatever their scores, in O(log² n). */
+function bisect(set: SortedSet, name: Span, includesEqual: boolean): number {
+  let low = 0;
+  for (let high = set.count; low < high; ) {
+    const middle = (low + high) >>> 1;
+    const order = set.at(middle).member.compare(name);
+    if (order < 0 || (order === 0 && includesEqual)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

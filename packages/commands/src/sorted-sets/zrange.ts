@@ -1,0 +1,143 @@
+/** ZRANGE, its older forms such as ZREVRANGEBYSCORE, and ZRANGESTORE. */
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
+import type { Row } from '../table/row.ts';
+import { clampToSafe } from '../values/int64.ts';
+import { lookUpSortedSet, MEMBERS_PER_STEP, store } from './access.ts';
+import { cursorOver, layoutOf, replyMembers } from './member-replies.ts';
+import { type Range, rangeAt, ranksOf, type Window } from './ranges.ts';
+
+/** The settings that a command's name implies. If one is `undefined`, an option may choose it. */
+interface Form {
+  readonly by: Range['by'] | undefined;
+  readonly isReverse: boolean | undefined;
+  readonly isStore: boolean;
+}
+
+interface Query extends Window {
+  readonly range: Range;
+  readonly withScores: boolean;
+}
+
+/** A string result is the error reply. */
+function parseQuery(call: Call, form: Form): Query | string {
+  const { count } = call.args;
+  const rangeArg = form.isStore ? 3 : 2;
+  let { by, isReverse } = form;
+  let withScores = false;
+  let offset = 0;
+  let limit = -1;
+  for (let arg = rangeArg + 2; arg < count; arg += 1) {
+    if (!form.isStore && call.isWord(arg, 'withscores')) withScores = true;
+    else if (isReverse === undefined && call.isWord(arg, 'rev')) isReverse = true;
+    else if (by === undefined && call.isWord(arg, 'byscore')) by = 'score';
+    else if (by === undefined && call.isWord(arg, 'bylex')) by = 'lex';
+    else if (arg + 2 < count && call.isWord(arg, 'limit')) {
+      const askedOffset = call.int64(arg + 1);
+      const askedLimit = call.int64(arg + 2);
+      if (askedOffset === undefined || askedLimit === undefined) return NOT_AN_INTEGER;
+      offset = clampToSafe(askedOffset);
+      limit = clampToSafe(askedLimit);
+      arg += 2;
+    } else return SYNTAX_ERROR;
+  }
+  by ??= 'rank';
+  isReverse ??= false;
+  if (by === 'rank' && limit !== -1) {
+    return `${SYNTAX_ERROR}, LIMIT is only supported in combination with either BYSCORE or BYLEX`;
+  }
+  if (by === 'lex' && withScores) return `${SYNTAX_ERROR}, WITHSCORES not supported in combination with BYLEX`;
+  const range = rangeAt(call, rangeArg, by, isReverse);
+  return typeof range === 'string' ? range : { range, withScores, isReverse, offset, limit };
+}
+
+function reading(by?: Range['by'], isReverse?: boolean): Pick<Row, 'flags' | 'keySpecs' | 'complexity' | 'run'> {
+  const form = { by, isReverse, isStore: false };
+  return {
+    flags: ['readonly'],
+    keySpecs: [{ flags: ['RO', 'access'] }],
+    complexity: 'O(log N + M) for M returned members',
+    ...sliced(function* (call): Steps {
+      const { reply } = call;
+      const query = parseQuery(call, form);
+      if (typeof query === 'string') return reply.error(query);
+      const set = lookUpSortedSet(call, 1);
+      if (set === undefined) return reply.array(0);
+      const ranks = ranksOf(set, query.range, query);
+      yield* replyMembers(reply, layoutOf(reply, query.withScores), cursorOver(set, ranks, query.isReverse), ranks.count);
+    }),
+  };
+}
+
+const LIMIT = '[LIMIT {offset:integer count:integer}]';
+
+const zrangestore: Row = {
+  name: 'zrangestore',
+  writes: true,
+  flags: ['denyoom'],
+  keySpecs: [{ flags: ['OW', 'update'] }, { flags: ['RO', 'access'], first: 2 }],
+  since: '6.2.0',
+  summary: 'Stores a range of a sorted set in another key.',
+  complexity: 'O(log N + M log M) for M stored members',
+  syntax: `dst:key src:key min max [BYSCORE | BYLEX] [REV] ${LIMIT}`,
+  ...sliced(function* (call): Steps {
+    const query = parseQuery(call, { by: undefined, isReverse: undefined, isStore: true });
+    if (typeof query === 'string') return call.reply.error(query);
+    const source = lookUpSortedSet(call, 2);
+    yield* store(call, 1, 'zrangestore', function* (result): Steps {
+      if (source === undefined) return;
+      const { first, count } = ranksOf(source, query.range, query);
+      for (const members = source.from(first); result.count < count && members.next(); ) {
+        result.set(members.member, members.score);
+        if (result.count % MEMBERS_PER_STEP === 0) yield;
+      }
+    });
+  }),
+};
+
+export const ZRANGE_ROWS: readonly Row[] = [
+  {
+    name: 'zrange',
+    since: '1.2.0',
+    summary: 'Returns the members in a range of ranks, scores or names.',
+    syntax: `key start stop [BYSCORE | BYLEX] [REV] ${LIMIT} [WITHSCORES]`,
+    ...reading(),
+  },
+  {
+    name: 'zrevrange',
+    since: '1.2.0',
+    summary: 'Returns the members in a range of ranks, counted from the highest score.',
+    syntax: 'key start:integer stop:integer [WITHSCORES]',
+    ...reading('rank', true),
+  },
+  {
+    name: 'zrangebyscore',
+    since: '1.0.5',
+    summary: 'Returns the members in a range of scores.',
+    syntax: `key min:double max:double [WITHSCORES] ${LIMIT}`,
+    ...reading('score', false),
+  },
+  {
+    name: 'zrevrangebyscore',
+    since: '2.2.0',
+    summary: 'Returns the members in a range of scores, highest first.',
+    syntax: `key max:double min:double [WITHSCORES] ${LIMIT}`,
+    ...reading('score', true),
+  },
+  {
+    name: 'zrangebylex',
+    since: '2.8.9',
+    summary: 'Returns the members in a range of names, if all scores are equal.',
+    syntax: `key min max ${LIMIT}`,
+    ...reading('lex', false),
+  },
+  {
+    name: 'zrevrangebylex',
+    since: '2.8.9',
+    summary: 'Returns the members in a range of names, last first, if all scores are equal.',
+    syntax: `key max min ${LIMIT}`,
+    ...reading('lex', true),
+  },
+  zrangestore,
+];

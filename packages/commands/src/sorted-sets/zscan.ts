@@ -1,0 +1,37 @@
+/** ZSCAN. */
+import { EMPTY } from '@torc/collections/pages/span';
+import { replySpan } from '../collection-access.ts';
+import { ElementScan, SCAN_SYNTAX } from '../elements/element-scan.ts';
+import type { Row } from '../table/row.ts';
+import { lookUpSortedSet } from './access.ts';
+import { scoreText } from './scores.ts';
+
+export const zscan: Row = {
+  name: 'zscan',
+  since: '2.8.0',
+  summary: 'Iterates over the members and scores of a sorted set.',
+  complexity: 'O(log N + M) for M members',
+  syntax: SCAN_SYNTAX,
+  flags: ['readonly'],
+  tips: ['nondeterministic_output'],
+  keySpecs: [{ flags: ['RO', 'access'] }],
+  run(call): void {
+    const scan = new ElementScan(call);
+    const set = lookUpSortedSet(call, 1);
+    if (set === undefined) return scan.replyEmpty();
+    let current = { member: EMPTY, score: 0 };
+    const members = {
+      field: () => current.member,
+      scan: (from: number, count: number, visit: () => void) =>
+        set.scan(from, count, (member, score) => {
+          current = { member, score };
+          visit();
+        }),
+    };
+    scan.replyPage(members, () => {
+      replySpan(call.reply, current.member);
+      call.reply.byteString(scoreText(current.score));
+      return 2;
+    });
+  },
+};

@@ -1,0 +1,199 @@
+/** ZUNION, ZINTER and ZDIFF, their STORE forms, and ZINTERCARD. */
+import { latin1Text } from '@torc/base/bytes';
+import { SET, SORTED_SET } from '@torc/base/record/value-type';
+import type { Span } from '@torc/collections/pages/span';
+import { SortedSet } from '@torc/collections/types/sorted-set';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { openAnyCollection } from '../collection-access.ts';
+import { CommandAborted, WRONG_TYPE } from '../errors.ts';
+import { countLookup } from '../key-access.ts';
+import { countAt } from '../lists/list-args.ts';
+import { type Steps, sliced } from '../slicing/sliced.ts';
+import type { Row } from '../table/row.ts';
+import { MEMBERS_PER_STEP, store } from './access.ts';
+import { type Combination, difference, intersection, type Result, type Source, sourceOfSet, union } from './combine.ts';
+import { layoutOf, startMembers } from './member-replies.ts';
+import { floatAt, replyScore } from './scores.ts';
+import { requireHoldable, sorted } from './sorting.ts';
+
+const AGGREGATES = ['sum', 'min', 'max'] as const;
+const WEIGHING = ' [WEIGHTS weight:double ...] [AGGREGATE <SUM | MIN | MAX>]';
+
+const OPERATIONS = {
+  zunion: { combine: union, noun: 'union', options: WEIGHING, storeSince: '2.0.0' },
+  zinter: { combine: intersection, noun: 'intersection', options: WEIGHING, storeSince: '2.0.0' },
+  zdiff: { combine: difference, noun: 'difference', options: '', storeSince: '6.2.0' },
+} as const;
+
+type Operation = keyof typeof OPERATIONS;
+
+/** The suffix of the command's name. */
+type Form = '' | 'store' | 'card';
+
+interface Request extends Combination {
+  readonly withScores: boolean;
+}
+
+/** Opens the sources, and then parses the options: in this order, Redis reports its errors. */
+function parseRequest(call: Call, operation: Operation, form: Form): Request {
+  const { count } = call.args;
+  const firstKey = form === 'store' ? 3 : 2;
+  const sources = openSources(call, firstKey, operation + form);
+  const isWeighed = operation !== 'zdiff' && form !== 'card';
+  let weights: readonly number[] = [];
+  let aggregate: Combination['aggregate'] | undefined = 'sum';
+  let withScores = false;
+  let limit = 0;
+  for (let arg = firstKey + sources.length; arg < count; arg += 1) {
+    const operand = arg + 1;
+    if (isWeighed && arg + sources.length < count && call.isWord(arg, 'weights')) {
+      weights = sources.map((_, index) => weightAt(call, operand + index));
+      arg += sources.length;
+    } else if (isWeighed && operand < count && call.isWord(arg, 'aggregate')) {
+      aggregate = AGGREGATES.find((word) => call.isWord(operand, word));
+      if (aggregate === undefined) throw new CommandAborted(SYNTAX_ERROR);
+      arg += 1;
+    } else if (form === 'card' && operand < count && call.isWord(arg, 'limit')) {
+      limit = countAt(call, operand, 0, "ERR LIMIT can't be negative");
+      arg += 1;
+    } else if (form === '' && call.isWord(arg, 'withscores')) withScores = true;
+    else throw new CommandAborted(SYNTAX_ERROR);
+  }
+  const inputs = sources.map((source, index) => ({ source, weight: weights[index] ?? 1 }));
+  return { inputs, aggregate, withScores, limit: limit === 0 ? Infinity : limit };
+}
+
+function openSources(call: Call, firstKey: number, name: string): (Source | undefined)[] {
+  const count = call.int64(firstKey - 1);
+  if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
+  if (count < 1) throw new CommandAborted(`ERR at least 1 input key is needed for '${name}' command`);
+  if (count > call.args.count - firstKey) throw new CommandAborted(SYNTAX_ERROR);
+  return Array.from({ length: Number(count) }, (_, index) => {
+    const collection = openAnyCollection(call, firstKey + index);
+    const { live, type } = call.view;
+    countLookup(call, firstKey + index, live);
+    if (!live) return undefined;
+    if (collection === undefined || (type !== SET && type !== SORTED_SET)) throw new CommandAborted(WRONG_TYPE);
+    return type === SET ? sourceOfSet(collection) : new SortedSet(collection);
+  });
+}
+
+function weightAt(call: Call, arg: number): number {
+  const weight = floatAt(call.args, arg);
+  if (weight === undefined) throw new CommandAborted('ERR weight value is not a float');
+  return weight;
+}
+
+/** A result in memory. Its members are strings of one character a byte, which compare as the bytes do. */
+class HeldResult implements Result {
+  readonly #byName = new Map<string, HeldMember>();
+  readonly members: HeldMember[] = [];
+  #sizeBytes = 0;
+  /** The member that was last passed to `score`. */
+  #name = '';
+
+  get count(): number {
+    return this.members.length;
+  }
+
+  score({ bytes, start, end }: Span): number | undefined {
+    this.#name = latin1Text(bytes, start, end);
+    return this.#byName.get(this.#name)?.score;
+  }
+
+  put(_: Span, score: number): void {
+    const name = this.#name;
+    const held = this.#byName.get(name);
+    if (held !== undefined) held.score = score;
+    else {
+      this.#sizeBytes += name.length;
+      requireHoldable(this.count + 1, this.#sizeBytes);
+      const added = { name, score };
+      this.#byName.set(name, added);
+      this.members.push(added);
+    }
+  }
+}
+
+interface HeldMember {
+  readonly name: string;
+  score: number;
+}
+
+function compareMembers(a: HeldMember, b: HeldMember): number {
+  return (a.score === b.score ? a.name < b.name : a.score < b.score) ? -1 : 1;
+}
+
+function readingRow(name: Operation): Row {
+  const { combine, noun, options } = OPERATIONS[name];
+  return {
+    name,
+    since: '6.2.0',
+    summary: `Returns the ${noun} of sorted sets.`,
+    complexity: 'O(N log N) for N members in all inputs',
+    syntax: `numkeys:integer key ...${options} [WITHSCORES]`,
+    flags: ['readonly'],
+    keySpecs: [{ flags: ['RO', 'access'], countAt: 1 }],
+    ...sliced(function* (call): Steps {
+      const { reply } = call;
+      const request = parseRequest(call, name, '');
+      const result = new HeldResult();
+      yield* combine(request, result);
+      const members = yield* sorted(result.members, compareMembers);
+      const layout = layoutOf(reply, request.withScores);
+      startMembers(reply, layout, members.length);
+      for (const [index, member] of members.entries()) {
+        if (layout === 'pairs') reply.array(2);
+        reply.byteString(member.name);
+        if (request.withScores) replyScore(reply, member.score);
+        if ((index + 1) % MEMBERS_PER_STEP === 0) yield;
+      }
+    }),
+  };
+}
+
+function storingRow(operation: Operation): Row {
+  const { combine, noun, options, storeSince } = OPERATIONS[operation];
+  const name = `${operation}store` as const;
+  return {
+    name,
+    since: storeSince,
+    summary: `Stores the ${noun} of sorted sets in a key.`,
+    complexity: 'O(N log N) for N members in all inputs',
+    syntax: `destination:key numkeys:integer key ...${options}`,
+    writes: true,
+    flags: ['denyoom'],
+    keySpecs: [{ flags: ['OW', 'update'] }, { flags: ['RO', 'access'], countAt: 2 }],
+    ...sliced(function* (call): Steps {
+      const request = parseRequest(call, operation, 'store');
+      yield* store(call, 1, name, (result) => combine(request, result));
+    }),
+  };
+}
+
+const zintercard: Row = {
+  name: 'zintercard',
+  since: '7.0.0',
+  summary: 'Counts the members of the intersection of sorted sets.',
+  complexity: 'O(K M log N) for K keys, of which the smallest has M members',
+  syntax: 'numkeys:integer key ... [LIMIT limit:integer]',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'], countAt: 1 }],
+  ...sliced(function* (call): Steps {
+    const counter = {
+      count: 0,
+      score: (): undefined => undefined,
+      put(): void {
+        this.count += 1;
+      },
+    };
+    yield* intersection(parseRequest(call, 'zinter', 'card'), counter);
+    call.reply.integer(counter.count);
+  }),
+};
+
+export const ZUNION_ROWS: readonly Row[] = [
+  ...(['zunion', 'zinter', 'zdiff'] as const).flatMap((operation) => [readingRow(operation), storingRow(operation)]),
+  zintercard,
+];
