@@ -82,6 +82,8 @@ export class Collection {
       else onRemove?.(cursor.key());
       left -= subtree?.count ?? cursor.remove(onRemove === undefined ? left : 1);
     }
+    const { identity, store } = this.head;
+    if (detaches && identity !== undefined) store.detached?.(identity);
   }
 
   get hasDetached(): boolean {

@@ -17,6 +17,7 @@ export function* copyPages(source: Collection, target: Collection): Generator<vo
   if (old === undefined) return void head.splice(0, 0, 0);
   const identity = { ...head.store.identify(), seed0: old.seed0, seed1: old.seed1 };
   head.setIdentity(identity);
+  if (source.hasDetached) head.store.detached?.(identity);
   for (const number of source.pages()) {
     const page = source.head.readPage(number);
     const copy = head.store.create(identity, number, page.length);

@@ -23,6 +23,9 @@ import {
   STATE_STAMP_CEILING,
   STATE_WALL_MS,
 } from '@torc/storage/state-names';
+import { Collector } from './collector/collector.ts';
+import { standaloneCollectorScope } from './collector/collector-scope.ts';
+import { standaloneScope } from './expiry/expiry-scope.ts';
 import { ExpirySweep } from './expiry/expiry-sweep.ts';
 import { Expirer } from './store/expirer.ts';
 import { resetMarks } from './replication/copies/reset-marks.ts';
@@ -33,7 +36,7 @@ import { Pacer } from './pacing/pacer.ts';
 import { Broker } from './pubsub/broker.ts';
 import { ExpiryClock, saveExpiryTime } from './time/expiry-clock.ts';
 import { sleep } from './time/sleep.ts';
-import { RecordStore } from './store/record-store.ts';
+import { RecordStore, type RecordStoreParts } from './store/record-store.ts';
 import { StampSource, type CeilingStore } from './time/stamp-source.ts';
 import { type ClusterFiles, openClusterFiles } from './membership/cluster-files.ts';
 import { joinRing, type Member, type Membership } from './member.ts';
@@ -101,6 +104,7 @@ export async function compose(
   const node: TorcNode = new TorcNode(parts, () => member, prepare);
   if (membership !== undefined) (await prepare(membership, files))();
   parts.sweep.begin();
+  parts.collector.begin();
   return node;
 }
 
@@ -147,7 +151,6 @@ export async function composeParts(
   for (const { name, db } of options.buckets) {
     assert(Number.isInteger(db) && db >= 0 && db < FIRST_PAGE_BUCKET, `bucket ${name}: number must be 0 to 16383`);
   }
-  const dropsSiblings = ports.probe.planted('merge-drops-a-sibling');
   const keepFloor = ports.probe.planted('lineage-floor-not-raised');
   const pacer = new Pacer(ports.clock, ports.probe);
   const broker = new Broker(ports.probe, options.eventClasses);
@@ -162,6 +165,7 @@ export async function composeParts(
     refused: (batch) => {
       if (!keepFloor) recordStore.raiseLineageFloor();
       sweep.onRefused();
+      collector.onRefused();
       broker.abandoned(batch - 1);
       listener.refused(batch);
     },
@@ -183,20 +187,26 @@ export async function composeParts(
   const { limits, buckets, treeSizes = DEFAULT_TREE_SIZES } = options;
   const random = ports.random.fork('collections');
   const recordStore = new RecordStore(
-    { engine, stamps, clock, limits, buckets, treeSizes, random, dropsSiblings },
+    { engine, stamps, clock, limits, buckets, treeSizes, random, ...recordBugs(ports) },
     { actor, lineageFloor },
   );
   if (role.isAlone) engine.forgets(() => standaloneForgetRule(engine, clock, stamps));
   const holds = new KeyHolds({ clock: ports.clock, expiryClock: clock, recordStore });
   const expirer = new Expirer(engine, recordStore, broker, holds);
   const sweep = new ExpirySweep({ ports, clock, engine, pacer, expirer });
+  const scope = standaloneCollectorScope(buckets, standaloneScope(engine, expirer));
+  const collector = new Collector({ ports, clock, engine, pacer, recordStore, expirer, holds }, scope);
   engine.setState(STATE_ACTOR, actor);
   if (!engine.setState(STATE_BOOT, boot)) {
     throw new DiskError('full', '', 'cannot start because the disk is full: free some disk space');
   }
   const keyspace = new Keyspace(recordStore);
-  const parts = { ports, clock, engine, pacer, recordStore, expirer, sweep, broker, stamps, holds };
+  const parts = { ports, clock, engine, pacer, recordStore, expirer, sweep, collector, broker, stamps, holds };
   return { ...parts, keyspace, identity: { actor, boot }, limits, buckets };
+}
+
+function recordBugs({ probe }: NodePorts): Pick<RecordStoreParts, 'dropsSiblings' | 'reusesIds'> {
+  return { dropsSiblings: probe.planted('merge-drops-a-sibling'), reusesIds: probe.planted('collection-id-reused') };
 }
 
 function stampSource({ clock, probe }: NodePorts, engine: Engine, expiryClock: ExpiryClock): StampSource {

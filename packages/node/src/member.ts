@@ -8,6 +8,7 @@ import type { StartName } from '@torc/wire/peer/messages';
 import { HeatBalancer } from './balancing/heat-balancer.ts';
 import { LeaderAffinity } from './balancing/leader-affinity.ts';
 import { DatabaseSurvey } from './databases/database-survey.ts';
+import { leaderCollectorScope } from './collector/collector-scope.ts';
 import { LeaderScope } from './expiry/leader-scope.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
 import type { NodeListener, NodeParts } from './node-parts.ts';
@@ -154,7 +155,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   new SplitProposer({ ...shared, changes, perMember: membership.partitionsPerMember }).begin();
   new CollectionsUpgrade({ ...shared, changes }).guard(recordStore.gate);
   serveFetches(peers.handlers, node);
-  parts.sweep.use(new LeaderScope({ ...core, clock, expiryClock: parts.clock }));
+  deleteAsLeader(parts, core);
   for (const part of [peers, startCheck, mover]) part.begin();
   const begin = (runner: CommandRunner): void => {
     for (const part of [router, scripts]) part.begin(runner);
@@ -170,6 +171,13 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const isRestored = files.restored !== undefined;
   const services = { gossip, horizon, users, functions, scripts, mover, databases, heat, scans };
   return { ...core, ...services, node, heard: files.heard, isRestored, begin, leave };
+}
+
+/** Restricts background expiry and the collector to the partitions that this node leads. */
+function deleteAsLeader(parts: NodeParts, core: Pick<Member, 'ring' | 'peers' | 'leaders' | 'router'>): void {
+  const expiry = new LeaderScope({ ...core, clock: parts.ports.clock, expiryClock: parts.clock });
+  parts.sweep.use(expiry);
+  parts.collector.use(leaderCollectorScope(parts.identity.actor, core, expiry));
 }
 
 function exchangesOf(

@@ -3,6 +3,7 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
 import type { Engine } from '@torc/storage/engine';
 import type { Bucket } from './bucket.ts';
+import type { Collector } from './collector/collector.ts';
 import type { ExpirySweep } from './expiry/expiry-sweep.ts';
 import type { NodeLimits } from './options.ts';
 import type { Pacer } from './pacing/pacer.ts';
@@ -46,6 +47,7 @@ export interface NodeParts {
   readonly recordStore: RecordStore;
   readonly expirer: Expirer;
   readonly sweep: ExpirySweep;
+  readonly collector: Collector;
   readonly broker: Broker;
   readonly stamps: StampSource;
   readonly keyspace: Keyspace;

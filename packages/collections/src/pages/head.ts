@@ -7,12 +7,12 @@
  *     trees      each: u32 number of entries | u16 length of the root | root node
  */
 import { ByteRange } from '@torc/base/byte-range';
-import { readU53, writeU53 } from '@torc/base/bytes';
+import { readU32, readU53, writeU53 } from '@torc/base/bytes';
 import { halfSipHash13 } from '@torc/base/hash';
 import { BrokenCollection } from './broken-collection.ts';
 import type { Draft } from './draft.ts';
 import type { Journal } from './journal.ts';
-import { type Identity, OWNER_PAGE, type PageStore } from './page-store.ts';
+import { type CollectionId, type Identity, OWNER_PAGE, type PageStore } from './page-store.ts';
 import type { Span } from './span.ts';
 
 const ENCODING = 1;
@@ -35,6 +35,19 @@ export function emptyHead(treeCount: number, fieldBytes: number): ByteRange {
   head.bytes.set([ENCODING, 0, treeCount, fieldBytes]);
   for (let at = FIELDS_AT + fieldBytes; at < head.end; at += treeBytes) head.bytes[at + 4] = EMPTY_ROOT_BYTES;
   return head;
+}
+
+/** Returns the timestamp in the id of the head that begins at `at`, or 0 if the collection has never had a page. */
+export function idStampIn(bytes: Uint8Array, at: number): number {
+  const isPaged = ((bytes[at + 1] as number) & PAGED) !== 0;
+  return isPaged ? readU53(bytes, at + FIELDS_AT + (bytes[at + 3] as number) + 8) : 0;
+}
+
+/** Returns the id of the head that begins at `at`, unless the collection has never had a page. */
+export function idIn(bytes: Uint8Array, at: number): CollectionId | undefined {
+  const stamp = idStampIn(bytes, at);
+  const idAt = at + FIELDS_AT + (bytes[at + 3] as number);
+  return stamp === 0 ? undefined : { position: readU32(bytes, idAt), actor: readU32(bytes, idAt + 4), stamp };
 }
 
 export function readPageNumber(words: DataView, at: number): number {

@@ -46,4 +46,6 @@ export interface PageStore {
   editHead(content: ByteRange): Draft;
   /** Chooses the collection's identity, and creates its owner page. */
   identify(): Identity;
+  /** Reports that a subtree was detached, so that its pages are freed later. */
+  detached?(id: CollectionId): void;
 }

@@ -235,6 +235,7 @@ export class Router implements LeaderApi, ReplicationObserver {
     else if (notice.type === 'serves') {
       this.#execution.serves(notice.partition, nowMs);
       this.#commands.goOn(notice.partition);
+      this.#parts.node.collector.sweepSoon(this.#parts.partitions().rangesOf(notice.partition));
     }
   }
 

@@ -18,7 +18,7 @@ import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { Broker } from '../pubsub/broker.ts';
-import { eventMessages } from '../pubsub/keyspace-events.ts';
+import { eventMessages, type KeyEvent } from '../pubsub/keyspace-events.ts';
 import type { KeyHolds } from './key-holds.ts';
 import type { RecordStore } from './record-store.ts';
 
@@ -64,11 +64,12 @@ export class Expirer {
   #expireOnlyValue(key: EngineKey): void {
     const engine = this.#engine;
     const view = this.#view;
+    this.#recordStore.garbage.replaces(key.bucket, view);
     const ref = engine.stage(key, view, winnerValueAt(view.bytes, view.start) - view.start, false);
     writeExpiredRecord(engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref), view.bytes, view.start);
     engine.publish(ref, key, view, REMOVES_VALUE);
     this.count += 1;
-    this.#notify(key);
+    this.notify(key, 'expired');
   }
 
   #expireSiblings(key: EngineKey, cutoffMs: number): void {
@@ -81,14 +82,14 @@ export class Expirer {
       siblings: siblings.map((one) => (hasExpired(one) ? tombstoneOf(one) : one)),
     });
     this.count += 1;
-    if (!siblings.some((one) => isLive(one, cutoffMs))) this.#notify(key);
+    if (!siblings.some((one) => isLive(one, cutoffMs))) this.notify(key, 'expired');
   }
 
-  /** Sends the keyspace event `expired`, once the tombstone is committed. */
-  #notify({ bucket, bytes, start, end }: EngineKey): void {
+  /** Sends a keyspace event once the writes so far are committed. */
+  notify({ bucket, bytes, start, end }: EngineKey, event: KeyEvent): void {
     const broker = this.#broker;
     if (broker.eventClasses === 0) return;
-    for (const message of eventMessages(broker.eventClasses, 'expired', bucket, bytes.subarray(start, end))) {
+    for (const message of eventMessages(broker.eventClasses, event, bucket, bytes.subarray(start, end))) {
       broker.publishEvent(this.#engine.openBatch, message);
     }
   }

@@ -55,6 +55,8 @@ import type { NodeLimits } from '../options.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { CollectionGate } from './collections/collection-gate.ts';
 import { CollectionStore } from './collections/collection-store.ts';
+import { GarbageQueue } from './collections/garbage-queue.ts';
+import { StampAliases } from './collections/stamp-aliases.ts';
 import { StoredPages } from './collections/stored-pages.ts';
 import { RunningCommand } from './running-command.ts';
 import { orderStampIn } from './order-stamp.ts';
@@ -85,6 +87,8 @@ export interface RecordStoreParts {
   readonly random: Random;
   /** Injects a bug, to test the simulator's checkers: a merge keeps at most two siblings. */
   readonly dropsSiblings?: boolean;
+  /** Injects a bug: all collections that a node creates at one position have the same id. */
+  readonly reusesIds?: boolean;
 }
 
 /**
@@ -102,6 +106,7 @@ export class RecordStore {
   readonly #siblingBuckets: ReadonlySet<number>;
   readonly #version: BlindVersion;
   readonly #dropsSiblings: boolean;
+  readonly #reusesIds: boolean;
   readonly #view = new RecordView();
   /**
    * Whether writes skip their check for free space. True only while `withRoom` runs, whose caller has already made that
@@ -111,6 +116,8 @@ export class RecordStore {
   readonly running: RunningCommand;
   readonly pages: StoredPages;
   readonly gate: CollectionGate = new CollectionGate();
+  readonly garbage: GarbageQueue = new GarbageQueue();
+  readonly stampAliases: StampAliases = new StampAliases();
   readonly treeSizes: TreeSizes;
   readonly #random: Random;
   readonly mayBeStale = false;
@@ -142,6 +149,7 @@ export class RecordStore {
     this.#limits = parts.limits;
     this.#siblingBuckets = new Set(parts.buckets.filter((one) => one.conflict === 'siblings').map(({ db }) => db));
     this.#dropsSiblings = parts.dropsSiblings === true;
+    this.#reusesIds = parts.reusesIds === true;
     this.#version = {
       ...identity,
       stamp: 0,
@@ -216,7 +224,8 @@ export class RecordStore {
     const seen = { highest: 0 };
     this.#stamps.prepare(seen);
     const [seed0, seed1] = [this.#random.uint32() | 0, this.#random.uint32() | 0];
-    return { position, actor: this.#identity.actor, stamp: this.#stamps.next(seen), seed0, seed1 };
+    const stamp = this.#reusesIds ? 1 : this.#stamps.next(seen);
+    return { position, actor: this.#identity.actor, stamp, seed0, seed1 };
   }
 
   /**
@@ -245,11 +254,11 @@ export class RecordStore {
 
   /**
    * The timestamp of the key's winning version, which may be a tombstone, or 0 if it has none. It changes with every
-   * write.
+   * write, except the collector's.
    */
   stampOf(key: EngineKey): number {
     const view = this.#view;
-    return this.#engine.read(key, view) ? winnerStamp(view.bytes, view.start) : 0;
+    return this.#engine.read(key, view) ? this.stampAliases.clientStampOf(winnerStamp(view.bytes, view.start)) : 0;
   }
 
   /** Returns a decoded copy of the record, if any. Throws `NEEDS_LOAD` if that requires a disk read. */
@@ -300,6 +309,7 @@ export class RecordStore {
     this.#admit(key, next);
     const old = this.#view;
     let found = this.#engine.readForWrite(key, old);
+    if (found && winnerType(old.bytes, old.start) !== STRING) this.garbage.replaces(key.bucket, old, next);
     if (old.from === FROM_ACTIVE) {
       const words = this.#engine.memtable.wordsOf(old.ref);
       this.#seen.look(words, old.start, this.#identity);
@@ -406,6 +416,7 @@ export class RecordStore {
     }
     requireFewSiblings(merged, size, Number.POSITIVE_INFINITY);
     this.#engine.admit(merged.siblings.every((sibling) => sibling.tombstone === true));
+    if (found) this.garbage.replaces(key.bucket, view);
     const ref = this.#engine.stage(key, view, size, false);
     encodeRecordInto(merged, this.#engine.memtable.bytesOf(ref), this.#engine.memtable.recordAt(ref));
     const batch = this.#engine.openBatch;
@@ -422,6 +433,7 @@ export class RecordStore {
     const found = engine.readForWrite(key, view);
     if (found && !supersedes(incoming, 0, view.bytes, view.start)) return this.merge(key, decodeRecord(incoming));
     engine.admit(!isValueNow);
+    if (found) this.garbage.replaces(key.bucket, view);
     const change = changeOf(found && !winnerIsTombstone(view.bytes, view.start), isValueNow);
     const ref = engine.stage(key, view, incoming.length, view.from === FROM_ACTIVE);
     copyBytes(incoming, 0, incoming.length, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
@@ -555,6 +567,7 @@ export class RecordStore {
     const size = encodedBytes(record);
     this.running.requireRoom(size);
     const wasValue = engine.readForWrite(key, old) && !winnerIsTombstone(old.bytes, old.start);
+    if (wasValue) this.garbage.replaces(key.bucket, old);
     const ref = engine.stage(key, old, size, false);
     encodeRecordInto(record, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
     this.#publish(ref, key, old, changeOf(wasValue, isValue(record)));

@@ -26,6 +26,7 @@ import type { Shape } from '@torc/collections/shape';
 import { EngineKey } from '@torc/storage/key';
 import { MAX_VALUE_BYTES } from '../options.ts';
 import { CollectionStore, type OpenedHead, type PageEditor, type PageReader } from './collections/collection-store.ts';
+import { isHead } from './collections/garbage-queue.ts';
 import { PendingPages } from './collections/pending-pages.ts';
 import type { RecordStore } from './record-store.ts';
 import { NextVersion, type ReadView, type ValueCopier } from './views.ts';
@@ -205,6 +206,7 @@ export class WriteSet implements PageReader, PageEditor {
     if (sizeBytes > MAX_PAGE_BYTES) {
       throw new Refusal('value-too-long', `element too long (at most ${MAX_PAGE_BYTES} bytes); nothing was written`);
     }
+    this.#store.garbage.createdPages += 1;
     const content = this.#journal.allocate(sizeBytes);
     this.#addPage(db, id, number, new Draft(this.#journal, content), -1);
     return content;
@@ -237,6 +239,10 @@ export class WriteSet implements PageReader, PageEditor {
     return identity;
   }
 
+  detached(db: number, id: CollectionId): void {
+    this.#store.garbage.add(db, id);
+  }
+
   #addPage(db: number, id: CollectionId, number: number, draft: Draft | undefined, storedBytes: number): void {
     const savepoint = this.size;
     (this.#pages ??= new PendingPages()).add(db, id, number, draft, storedBytes, savepoint);
@@ -253,7 +259,7 @@ export class WriteSet implements PageReader, PageEditor {
   }
 
   stampOf(key: EngineKey): number {
-    return this.record(key)?.siblings[0]?.dot.stamp ?? 0;
+    return this.#store.stampAliases.clientStampOf(this.record(key)?.siblings[0]?.dot.stamp ?? 0);
   }
 
   record(key: EngineKey): TorcRecord | undefined {
@@ -363,8 +369,8 @@ export class WriteSet implements PageReader, PageEditor {
       const pageStamp = pages === undefined ? 0 : store.nextStamp(totals);
       for (const page of pages ?? NO_PAGES) if (!page.isReplaced) store.pages.write(page, pageStamp);
       for (const write of this.#writes) {
-        if (write.isReplaced) continue;
-        if (write.record === undefined) store.write(this.#keyOf(write), this.#versionOf(write));
+        if (write.isReplaced) this.#queueIfHead(write);
+        else if (write.record === undefined) store.write(this.#keyOf(write), this.#versionOf(write));
         else store.put(this.#keyOf(write), write.record);
       }
     });
@@ -395,6 +401,13 @@ export class WriteSet implements PageReader, PageEditor {
     }
     this.#pages = undefined;
     this.#journal.clear();
+  }
+
+  /** A head that was replaced before it was stored may leave pages that no stored head has ever named. */
+  #queueIfHead(write: PendingWrite): void {
+    if (!isHead(write.type)) return;
+    const { bytes, valueStart } = this.#versionOf(write);
+    this.#store.garbage.addHead(write.bucket, bytes, valueStart);
   }
 
   /**

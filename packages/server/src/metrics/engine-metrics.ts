@@ -17,6 +17,14 @@ export const ENGINE_METRICS: readonly Metric[] = metricsOf({
     help: "Expired keys deleted by this node. In a ring, an expired key is counted only by its partition's leader.",
     read: ({ expiredKeys }) => expiredKeys,
   },
+  torc_collector_freed_pages_total: {
+    help: 'Pages of deleted or trimmed collections that this node has freed in the background. In a ring, only leaders count them.',
+    read: ({ collector }) => collector.freedPages,
+  },
+  torc_collector_queued_collections: {
+    help: 'Collections that wait to be checked for pages to free.',
+    read: ({ collector }) => collector.queuedCollections,
+  },
   torc_disk_full: {
     help: '1 while the disk is full. Writes fail with DISKFULL until space is freed; reads and deletes still work. On a nearly full disk the value can change every few seconds.',
     read: ({ engine }) => Number(engine.diskFull),

@@ -20,6 +20,7 @@ import { FlipRun } from '../runs/flip-run.ts';
 import { NodeRun } from '../runs/node-run.ts';
 import { FLUSHING_WEIGHTS, HARSH_TABLE_WEIGHTS, HARSH_WEIGHTS, type Weights } from '../runs/script.ts';
 import { runChangingLayout } from './changing-layout.ts';
+import { runCollectingRing } from './collecting-ring.ts';
 import { runCrashedRing } from './crashed-ring.ts';
 import { runDoublingRing } from './doubling-ring.ts';
 import { runFilledReplica } from './filled-replica.ts';
@@ -88,6 +89,8 @@ const copyingRun: Catcher = {
   cost: 1,
   run: async (seed, planted) => (await runCopyingRing(seed, planted)).violations,
 };
+
+const collectingRun: Catcher = { name: 'collector run: whole trees, no unreachable page', cost: 1, run: runCollectingRing };
 
 const scriptingRun: Catcher = {
   name: 'script run: once, or not at all if killed',
@@ -265,6 +268,11 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'replay-stops-at-bad-frame': flips,
   'scan-skips-moved-keys': engineRun,
   'frozen-memtable-called-durable': flushingRun,
+  'collector-trusts-queue': collectingRun,
+  'collector-ignores-hold': collectingRun,
+  'collector-leaves-expired-head': collectingRun,
+  'collector-does-not-sweep': collectingRun,
+  'collection-id-reused': collectingRun,
   'merge-drops-a-sibling': clusterRun,
   'wall-clock-as-stamp': clusterRun,
   'damage-read-as-absent': engineRun,

@@ -45,6 +45,14 @@ export class Snapshots {
     return snapshot;
   }
 
+  /**
+   * Pins the current data without committing it, which would cost a sync. The result has every key that exists now,
+   * but may also show later writes, and writes that are rolled back. The caller must close it.
+   */
+  takeLoose(): Snapshot {
+    return new Snapshot(this.#parts, -1, () => {});
+  }
+
   /** Prevents the memtable from overwriting in place any entry that an open snapshot can still read. */
   protect(memtable: Memtable): void {
     let newest = -1;

@@ -34,6 +34,7 @@ export interface PageEditor {
   freePage(db: number, id: CollectionId, number: number, sizeBytes: number): void;
   editHead(head: OpenedHead, content: ByteRange): Draft;
   newIdentity(db: number, position: number): Identity;
+  detached(db: number, id: CollectionId): void;
 }
 
 export class CollectionStore implements PageStore, OpenedHead {
@@ -84,6 +85,10 @@ export class CollectionStore implements PageStore, OpenedHead {
     bytes[start] = OWNER_KIND;
     copyBytes(key.bytes, key.start, key.end, bytes, start + 1);
     return identity;
+  }
+
+  detached(id: CollectionId): void {
+    this.#writes().detached(this.key.bucket, id);
   }
 
   #writes(): PageEditor {

@@ -5,11 +5,12 @@
  *
  * All are big-endian, so the pages of one collection form a key range that begins with its owner page.
  */
-import { wordsOf } from '@torc/base/bytes';
+import { readU32BigEndian, wordsOf } from '@torc/base/bytes';
 import type { CollectionId } from '@torc/collections/pages/page-store';
-import { EngineKey, pageBucketOf } from '@torc/storage/key';
+import { EngineKey, KEY_PREFIX_BYTES, pageBucketOf, writeKeyPrefix } from '@torc/storage/key';
 
 const PAGE_KEY_BYTES = 18;
+const NUMBER_AT = 12;
 const TWO_32 = 4294967296;
 
 /** A reusable key. */
@@ -45,4 +46,27 @@ export class PageKey {
     copy.bytes = copy.bytes.slice();
     return copy;
   }
+}
+
+export function idOfPage({ position, bytes, start }: EngineKey): CollectionId {
+  const stamp = readU32BigEndian(bytes, start + 4) * TWO_32 + readU32BigEndian(bytes, start + 8);
+  return { position, actor: readU32BigEndian(bytes, start), stamp };
+}
+
+export function numberOfPage({ bytes, start }: EngineKey): number {
+  const at = start + NUMBER_AT;
+  return (readU32BigEndian(bytes, at) >>> 16) * TWO_32 + readU32BigEndian(bytes, at + 2);
+}
+
+/** Returns a page's key with its bucket and position, as a cursor takes it. `extraBytes` zeros follow. */
+export function encodedPageKey({ bucket, position, bytes, start }: EngineKey, extraBytes = 0): Uint8Array {
+  const encoded = new Uint8Array(KEY_PREFIX_BYTES + PAGE_KEY_BYTES + extraBytes);
+  writeKeyPrefix(encoded, 0, bucket, position);
+  for (let at = 0; at < PAGE_KEY_BYTES; at += 1) encoded[KEY_PREFIX_BYTES + at] = bytes[start + at] as number;
+  return encoded;
+}
+
+/** Returns an encoded key above all pages of this page's collection, and below those of the next collection. */
+export function keyAfterPages(page: EngineKey): Uint8Array {
+  return encodedPageKey(page, 1).fill(0xff, KEY_PREFIX_BYTES + NUMBER_AT);
 }

@@ -36,6 +36,7 @@ const SLAB_BYTES: number = 64 * 1024;
 export class StoredPages {
   /** Number of pages that commands have looked up in the engine. */
   lookups = 0;
+  freedCount = 0;
   readonly #engine: Engine;
   readonly #running: RunningCommand;
   readonly #key = new PageKey();
@@ -88,6 +89,11 @@ export class StoredPages {
     return key;
   }
 
+  /** Frees a stored page that no head can reach. */
+  free(db: number, id: CollectionId, number: number, storedBytes: number): void {
+    this.write({ db, id, number, draft: undefined, storedBytes }, 0);
+  }
+
   /** Copies a head or page out of memory that the engine may reuse, such as a cache. Slab memory is never reused. */
   copy(bytes: Uint8Array, start: number, end: number): ByteRange {
     if (end - start > SLAB_BYTES / 8) return ByteRange.of(bytes.slice(start, end));
@@ -113,6 +119,7 @@ export class StoredPages {
     if (draft === undefined) {
       const ref = engine.stage(key, view, ABSENT.length, false);
       copyBytes(ABSENT, 0, ABSENT.length, memtable.bytesOf(ref), memtable.recordAt(ref));
+      this.freedCount += 1;
       return this.#publish(ref, key, REMOVES_VALUE);
     }
     const content = draft.content();

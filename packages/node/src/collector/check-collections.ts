@@ -1,0 +1,143 @@
+/** Checks that all collections in a set of records are valid trees, and that every page belongs to one of them. */
+import { assert } from '@torc/base/assert';
+import { ByteRange } from '@torc/base/byte-range';
+import { compareBytes } from '@torc/base/bytes';
+import { winnerIsTombstone, winnerType, winnerValueAt, winnerValueBytes } from '@torc/base/record/single';
+import { PAGE } from '@torc/base/record/value-type';
+import { Collection } from '@torc/collections/collection';
+import { BrokenCollection } from '@torc/collections/pages/broken-collection';
+import { type CollectionId, OWNER_PAGE } from '@torc/collections/pages/page-store';
+import { DEFAULT_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
+import { AT_ENTRY, type BlockWant, type Cursor, type CursorCode, NEEDS_DISK } from '@torc/storage/cursor';
+import type { Engine } from '@torc/storage/engine';
+import { databaseOf, EngineKey, FIRST_PAGE_BUCKET } from '@torc/storage/key';
+import { currentCursor } from '@torc/storage/read/snapshot';
+import { CollectionStore, type PageReader } from '../store/collections/collection-store.ts';
+import { isHead } from '../store/collections/garbage-queue.ts';
+import { encodedPageKey, idOfPage, PageKey } from '../store/collections/page-key.ts';
+import { bucketRange, isBelow } from '../store/ranges.ts';
+
+/** Records in the order of their engine keys. They must not change during a check. */
+export interface SortedRecords {
+  open(): Cursor;
+  /** Gives a cursor the block that it wants. */
+  provide(cursor: Cursor): void;
+}
+
+export interface CollectionsReport {
+  collections: number;
+  pages: number;
+  /** The collections whose head and pages do not form valid trees. A whole copy never has any. */
+  readonly broken: string[];
+  /** The pages that no command can reach. There are none once the collector is idle. */
+  readonly unreachable: string[];
+}
+
+/** Checks a node's current records, including those that are not durable yet. It blocks on the disk. */
+export function checkCollections({ parts }: Engine): CollectionsReport {
+  return checkCollectionsIn({
+    open: () => currentCursor(parts, { from: new Uint8Array(0) }),
+    provide: (cursor) => cursor.provide(parts.blocks.loadToHold(cursor.wants as BlockWant)),
+  });
+}
+
+export function checkCollectionsIn(records: SortedRecords): CollectionsReport {
+  return new Check(records).run();
+}
+
+class Check implements PageReader {
+  readonly treeSizes = DEFAULT_TREE_SIZES;
+  readonly #records: SortedRecords;
+  readonly #pageCursor: Cursor;
+  readonly #pageKey = new PageKey();
+  readonly #report: CollectionsReport = { collections: 0, pages: 0, broken: [], unreachable: [] };
+  /** For each collection, the number of its stored pages minus the number that its head reaches. */
+  readonly #surplus = new Map<string, number>();
+
+  constructor(records: SortedRecords) {
+    this.#records = records;
+    this.#pageCursor = records.open();
+  }
+
+  run(): CollectionsReport {
+    const cursor = this.#records.open();
+    const end = bucketRange(2 * FIRST_PAGE_BUCKET).from;
+    const key = new EngineKey();
+    let more = this.#move(cursor, () => cursor.seek(end, 0, 0));
+    for (; more && isBelow(cursor, end); more = this.#move(cursor, () => cursor.next())) {
+      const type = winnerType(cursor.recordBytes, cursor.recordStart);
+      key.aimAt(cursor.keyBytes, cursor.keyStart, cursor.keyEnd);
+      if (isHead(type)) this.#checkHead(key, cursor);
+      if (type !== PAGE) continue;
+      const name = nameOf(databaseOf(key.bucket), idOfPage(key));
+      this.#surplus.set(name, (this.#surplus.get(name) ?? 0) + 1);
+      this.#report.pages += 1;
+    }
+    for (const [name, count] of this.#surplus) if (count > 0) this.#report.unreachable.push(`${name}: ${count} pages`);
+    return this.#report;
+  }
+
+  readPage(db: number, id: CollectionId, number: number): ByteRange | undefined {
+    const cursor = this.#pageCursor;
+    const key = encodedPageKey(this.#pageKey.aim(db, id, number));
+    if (!this.#move(cursor, () => cursor.seek(key, 0, key.length))) return undefined;
+    if (compareBytes(cursor.keyBytes, cursor.keyStart, cursor.keyEnd, key, 0, key.length) !== 0) return undefined;
+    return winnerIsTombstone(cursor.recordBytes, cursor.recordStart) ? undefined : copyOfValue(cursor);
+  }
+
+  #checkHead(found: EngineKey, cursor: Cursor): void {
+    const bytes = found.bytes.slice(found.start, found.end);
+    const key = new EngineKey().aim(found.bucket, bytes, 0, bytes.length);
+    const type = winnerType(cursor.recordBytes, cursor.recordStart);
+    const store = new CollectionStore(this, undefined, { key, type, expiresAtMs: 0, isNew: false });
+    const name = `key ${JSON.stringify(String.fromCharCode(...bytes.subarray(0, 100)))} in database ${key.bucket}`;
+    this.#report.collections += 1;
+    try {
+      const collection = new Collection(store, copyOfValue(cursor), false);
+      this.#checkTrees(key, collection);
+      if (collection.hasDetached) this.#report.unreachable.push(`${name}: detached subtrees`);
+    } catch (error) {
+      if (!(error instanceof BrokenCollection)) throw error;
+      this.#report.broken.push(`${name}: ${error.message}`);
+    }
+  }
+
+  #checkTrees(key: EngineKey, collection: Collection): void {
+    const { head } = collection;
+    const name = head.identity && nameOf(key.bucket, head.identity);
+    if (name !== undefined) {
+      if (this.#surplus.has(name)) throw new BrokenCollection('another key has the same pages');
+      // The pages of a broken collection are not reported again as unreachable.
+      this.#surplus.set(name, Number.NEGATIVE_INFINITY);
+      const owner = head.readPage(OWNER_PAGE);
+      if (compareBytes(owner.bytes, owner.start + 1, owner.end, key.bytes, key.start, key.end) !== 0) {
+        throw new BrokenCollection('the owner page names another key');
+      }
+    }
+    const reached = new Set([OWNER_PAGE]);
+    for (const number of collection.pages()) {
+      if (reached.has(number)) throw new BrokenCollection(`page ${number} is used twice`);
+      if (number >= head.nextPage) throw new BrokenCollection(`page ${number} has not been allocated`);
+      reached.add(number);
+    }
+    assert(name !== undefined || reached.size === 1, 'a collection without an id cannot read a page');
+    if (name !== undefined) this.#surplus.set(name, -reached.size);
+  }
+
+  #move(cursor: Cursor, move: () => CursorCode): boolean {
+    for (;;) {
+      const code = move();
+      if (code !== NEEDS_DISK) return code === AT_ENTRY;
+      this.#records.provide(cursor);
+    }
+  }
+}
+
+function copyOfValue({ recordBytes, recordStart }: Cursor): ByteRange {
+  const valueAt = winnerValueAt(recordBytes, recordStart);
+  return ByteRange.of(new Uint8Array(recordBytes.subarray(valueAt, valueAt + winnerValueBytes(recordBytes, recordStart))));
+}
+
+function nameOf(db: number, { position, actor, stamp }: CollectionId): string {
+  return `collection ${actor}:${stamp} at position ${position} in database ${db}`;
+}

@@ -1,0 +1,211 @@
+/**
+ * One step of the collector on one collection. It reads the owner page and the head, and writes at most one entry.
+ *
+ * 1. Pages are freed in the same synchronous step that found that no head has their id. The frees therefore follow the
+ *    head's replacement in the log, and cannot survive a rollback or a failover without it.
+ * 2. An expired head still has its id. It gets a tombstone first, or a slower clock would revive it without its pages.
+ * 3. The owner page is freed last, so a sweep finds every unfinished collection.
+ * 4. Nothing is written under a hold, or for an id that a long command is building.
+ */
+import { winnerExpiresAtMs, winnerStamp, winnerType, winnerValueAt } from '@torc/base/record/single';
+import type { ValueType } from '@torc/base/record/value-type';
+import { idIn } from '@torc/collections/pages/head';
+import { OWNER_PAGE } from '@torc/collections/pages/page-store';
+import { EngineKey } from '@torc/storage/key';
+import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
+import { RecordView } from '@torc/storage/read/record-view';
+import type { NodeParts } from '../node-parts.ts';
+import { type Garbage, isHead } from '../store/collections/garbage-queue.ts';
+import { ReadView } from '../store/views.ts';
+import type { CollectorScope } from './collector-scope.ts';
+import { earliestExpiryMs, expireSomeElements, freeSomeDetached } from './type-upkeep.ts';
+import { PageLister } from './page-lister.ts';
+
+/** `more`: the step made progress, and another is needed. `later`: the step could not run now. */
+export type StepEnd = 'done' | 'more' | 'later';
+
+export type StepParts = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'recordStore' | 'expirer' | 'holds'>;
+
+/** No head has the collection's id. `ownerBytes` is the size of the owner page, or 0 if it is missing. */
+interface Dead {
+  readonly term: object;
+  readonly ownerBytes: number;
+}
+
+/** A head has the collection's id. */
+interface Owned {
+  readonly key: EngineKey;
+  readonly type: ValueType;
+  readonly stamp: number;
+  readonly expiresAtMs: number;
+}
+
+/** A step that has waited for this many disk reads makes the remaining ones blocking. */
+const MAX_LOADS = 128;
+
+/** Minimum interval between two confirmations of the time, each of which costs a sync or a round trip. */
+const CONFIRM_INTERVAL_MS = 1000;
+
+/** Returned by a step that needs a newer confirmed time. */
+const NEEDS_TIME = 'needs-time';
+
+export class CollectorStep {
+  /** The number of pages freed since the node started. */
+  freedPages = 0;
+  readonly lister: PageLister;
+  readonly #parts: StepParts;
+  readonly #scope: () => CollectorScope | undefined;
+  readonly #bugs: Record<'trustsQueue' | 'ignoresHolds' | 'leavesExpiredHead', boolean>;
+  readonly #record = new RecordView();
+  readonly #head = new ReadView();
+  /** The key of the head that the step has read last. */
+  #headKey = new EngineKey();
+  #confirmed = { wallMs: 0, atMs: Number.NEGATIVE_INFINITY };
+
+  /** `scope` returns `undefined` once the collector is closed. */
+  constructor(parts: StepParts, scope: () => CollectorScope | undefined) {
+    const { probe } = parts.ports;
+    this.#parts = parts;
+    this.#scope = scope;
+    this.lister = new PageLister(parts.engine);
+    this.#bugs = {
+      trustsQueue: probe.planted('collector-trusts-queue'),
+      ignoresHolds: probe.planted('collector-ignores-hold'),
+      leavesExpiredHead: probe.planted('collector-leaves-expired-head'),
+    };
+  }
+
+  /** Rejects with a `DamageError` if the collection cannot be read, and with a `Refusal` if a write is rejected. */
+  async run(garbage: Garbage): Promise<StepEnd> {
+    const end = await this.#withLoads(() => {
+      const found = this.#inspect(garbage);
+      if (typeof found === 'string') return found;
+      return 'key' in found ? this.#maintain(garbage, found) : this.#freePages(garbage, found);
+    });
+    if (end !== NEEDS_TIME) return end;
+    const wallMs = (await this.#scope()?.confirmTime(this.#parts.clock.wallMs())) ?? 0;
+    this.#confirmed = { wallMs, atMs: this.#parts.ports.clock.monotonicMs() };
+    return 'more';
+  }
+
+  #inspect({ db, id }: Garbage): Dead | Owned | 'done' | 'later' {
+    const { engine, holds, recordStore } = this.#parts;
+    const scope = this.#scope();
+    const term = scope?.termAt(db, id.position) ?? 'elsewhere';
+    if (scope === undefined || term === 'elsewhere') return 'done';
+    if (term === 'later' || this.#isHeld(db, id.position)) return 'later';
+    if (holds.building.has(id.stamp) && !this.#bugs.ignoresHolds) return 'done';
+    const owner = recordStore.pages.read(db, id, OWNER_PAGE, true);
+    // Without the owner page the head cannot be found, so only an empty database proves that there is none.
+    if (owner === undefined) return engine.valueCount(db) === 0 ? { term, ownerBytes: 0 } : 'done';
+    const dead = { term, ownerBytes: owner.length };
+    const key = new EngineKey().aim(db, owner.bytes, owner.start + 1, owner.end);
+    // A head lies in the partition of its pages. The key is elsewhere only if it was deleted before a layout change.
+    if (!scope.isSamePartition(db, id.position, key.position) || this.#bugs.trustsQueue) return dead;
+    if (this.#isHeld(db, key.position)) return 'later';
+    this.#headKey = key;
+    const isFound = engine.read(key, this.#record);
+    const { bytes, start } = this.#record;
+    if (!isFound || !isHead(winnerType(bytes, start))) return dead;
+    const headId = idIn(bytes, winnerValueAt(bytes, start));
+    if (headId?.stamp !== id.stamp || headId.actor !== id.actor) return dead;
+    const expiresAtMs = winnerExpiresAtMs(bytes, start);
+    if (this.#bugs.leavesExpiredHead && recordStore.hasExpired(expiresAtMs)) return dead;
+    return { key, type: winnerType(bytes, start), stamp: winnerStamp(bytes, start), expiresAtMs };
+  }
+
+  #isHeld(db: number, position: number): boolean {
+    return this.#parts.holds.isHeld(db, position) && !this.#bugs.ignoresHolds;
+  }
+
+  async #freePages(garbage: Garbage, { term, ownerBytes }: Dead): Promise<StepEnd> {
+    const { engine, ports, recordStore } = this.#parts;
+    const { db, id, progress } = garbage;
+    const { refusedBatches } = engine;
+    const resumes = progress?.term === term && progress.refusedBatches === refusedBatches;
+    const { pages, nextPage } = await this.lister.list(db, id, resumes ? progress.nextPage : OWNER_PAGE + 1);
+    const owner = nextPage === undefined && ownerBytes > 0 ? [{ number: OWNER_PAGE, storedBytes: ownerBytes }] : [];
+    return this.#withLoads((): StepEnd => {
+      const found = this.#inspect(garbage);
+      if (typeof found === 'string') return found;
+      const isAsListed = !('key' in found) && found.term === term && found.ownerBytes === ownerBytes;
+      if (!isAsListed || engine.refusedBatches !== refusedBatches) return 'more';
+      const freed = [...pages, ...owner];
+      this.#write(garbage, () => {
+        for (const { number, storedBytes } of freed) recordStore.pages.free(db, id, number, storedBytes);
+      });
+      this.lister.freed(freed.length);
+      this.freedPages += freed.length;
+      ports.probe.reached('collector: pages freed');
+      if (nextPage === undefined) return 'done';
+      garbage.progress = { nextPage, term, refusedBatches };
+      return 'more';
+    });
+  }
+
+  /** Deletes the parts of a collection that are expired or detached. */
+  #maintain(garbage: Garbage, { key, type, stamp, expiresAtMs }: Owned): StepEnd | typeof NEEDS_TIME {
+    const { expirer, ports, recordStore } = this.#parts;
+    const cutoffMs = this.#confirmed.wallMs;
+    const writes = recordStore.writeSet();
+    if (recordStore.hasExpired(expiresAtMs) || !writes.read(key, this.#head)) {
+      // If the time cannot be confirmed now, background expiry deletes the head later, which queues it again.
+      if (expiresAtMs > cutoffMs) return this.#mayConfirm() ? NEEDS_TIME : 'done';
+      let isAccepted = false as boolean;
+      this.#write(garbage, () => (isAccepted = expirer.expire(key, cutoffMs)));
+      return isAccepted ? 'more' : 'later';
+    }
+    const collection = writes.collection(key, this.#head);
+    if (collection.hasDetached) {
+      const before = recordStore.pages.freedCount;
+      freeSomeDetached(type, collection);
+      this.#rewrite(garbage, () => writes.apply());
+      recordStore.stampAliases.add(stamp, recordStore.lastStamp);
+      this.freedPages += recordStore.pages.freedCount - before;
+      ports.probe.reached('collector: detached pages freed');
+      return 'more';
+    }
+    const earliestMs = earliestExpiryMs(type, collection);
+    if (!recordStore.hasExpired(earliestMs)) return 'done';
+    if (earliestMs > cutoffMs) return this.#mayConfirm() ? NEEDS_TIME : 'done';
+    expireSomeElements(collection, cutoffMs);
+    this.#rewrite(garbage, () => writes.apply());
+    expirer.notify(key, 'hexpired');
+    return 'more';
+  }
+
+  #mayConfirm(): boolean {
+    return this.#parts.ports.clock.monotonicMs() - this.#confirmed.atMs >= CONFIRM_INTERVAL_MS;
+  }
+
+  /** Like `#write`. The new head ranks just above the old one, so a hinted write that would have won still wins. */
+  #rewrite(garbage: Garbage, work: () => void): void {
+    const { running } = this.#parts.recordStore;
+    this.#write(garbage, () => {
+      running.sentStamp = 1;
+      try {
+        work();
+      } finally {
+        running.sentStamp = 0;
+      }
+    });
+  }
+
+  #write({ db, id }: Garbage, work: () => void): void {
+    this.#scope()?.write(db, id.position, work);
+  }
+
+  /** Repeats `work` until the records that it reads are in memory. It must write nothing before its last read. */
+  async #withLoads<T>(work: () => T | Promise<T>): Promise<T> {
+    const { engine, recordStore } = this.#parts;
+    for (let loads = 0; loads < MAX_LOADS; loads += 1) {
+      try {
+        return work();
+      } catch (error) {
+        if (error !== NEEDS_LOAD) throw error;
+      }
+      await engine.load([recordStore.pages.takeMissed() ?? this.#headKey], this.#record);
+    }
+    return engine.withLoaded(work);
+  }
+}

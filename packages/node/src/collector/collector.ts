@@ -1,0 +1,212 @@
+/**
+ * Frees the pages of deleted collections and of detached subtrees in the background, on a standalone node and on the
+ * leaders of a ring (`docs/internals/collections.md`).
+ *
+ * Writes queue the collections that they delete or trim. A sweep of the owner pages finds those that the queue has
+ * lost. This file schedules the work, and `collector-step.ts` decides what is safe to free.
+ *
+ * The collector shares the time slices of background expiry. That share alone could fall behind clients that create
+ * and delete collections at full speed. So while the collector has work, each page that a command creates obliges it to
+ * free one, without resting.
+ */
+import { DamageError, DiskError, Refusal } from '@torc/base/errors';
+import type { Timer } from '@torc/base/ports/clock';
+import type { KeyRange } from '@torc/storage/key';
+import { runAside } from '@torc/storage/run-aside';
+import type { NodeParts } from '../node-parts.ts';
+import { SLICE_MS } from '../pacing/pacer.ts';
+import type { Garbage, GarbageQueue } from '../store/collections/garbage-queue.ts';
+import { sleep } from '../time/sleep.ts';
+import type { CollectorScope } from './collector-scope.ts';
+import { CollectorStep, type StepEnd, type StepParts } from './collector-step.ts';
+import { OwnerSweep } from './owner-sweep.ts';
+
+/** The delay before a round, which lets the frees of many deletes share a sync. */
+const DELAY_MS = 100;
+
+/** The delay before a round after a disk error or a rejected write. */
+const RETRY_MS = 1000;
+
+const SWEEP_INTERVAL_MS = 3_600_000;
+
+/** While a commit has been pending for longer than this, the collector sleeps as long after each slice. */
+const SLOW_COMMIT_MS = 250;
+
+/** A slice also ends after this many steps and pages, which bounds the size of its log batch. */
+const SLICE_WORK = 1024;
+
+/** A slice may be this many times longer while the collector is behind the creation of pages. */
+const HURRY_FACTOR = 8;
+
+export interface CollectorFigures {
+  readonly freedPages: number;
+  readonly queuedCollections: number;
+}
+
+type CollectorParts = StepParts & Pick<NodeParts, 'pacer'>;
+
+export class Collector {
+  readonly garbage: GarbageQueue;
+  readonly #parts: CollectorParts;
+  readonly #step: CollectorStep;
+  readonly #sweep: OwnerSweep;
+  readonly #skipsSweeps: boolean;
+  #scope: CollectorScope;
+  #state: 'new' | 'idle' | 'busy' | 'closed' = 'new';
+  #roundTimer: Timer | undefined;
+  #sweepTimer: Timer | undefined;
+  #round: Promise<void> = Promise.resolve();
+  #hasFailed = false;
+  #slice = { beganMs: 0, work: 0 };
+  /** How many of `GarbageQueue.createdPages` the collector has matched with work, or need not match. */
+  #matchedPages = 0;
+
+  constructor(parts: CollectorParts, scope: CollectorScope) {
+    this.#parts = parts;
+    this.#scope = scope;
+    this.garbage = parts.recordStore.garbage;
+    this.garbage.onAdd = () => this.#wake();
+    parts.holds.onAbandoned = (db, id) => this.garbage.add(db, id);
+    this.#step = new CollectorStep(parts, () => (this.#isClosed() ? undefined : this.#scope));
+    this.#sweep = new OwnerSweep(parts.engine, this.garbage);
+    this.#skipsSweeps = parts.ports.probe.planted('collector-does-not-sweep');
+  }
+
+  /** Whether nothing is queued, and no sweep is due. */
+  get isIdle(): boolean {
+    return this.#state !== 'busy';
+  }
+
+  get figures(): CollectorFigures {
+    return { freedPages: this.#step.freedPages, queuedCollections: this.garbage.size };
+  }
+
+  begin(): void {
+    this.#state = 'idle';
+    this.#sweepPeriodically();
+  }
+
+  /** Changes whose pages this node frees and how, when it becomes a member of a ring. */
+  use(scope: CollectorScope): void {
+    this.#scope = scope;
+  }
+
+  /** Schedules a sweep of the page buckets within `ranges`. The default is all that this node is responsible for. */
+  sweepSoon(ranges: readonly KeyRange[] = this.#scope.ranges()): void {
+    if (!this.#skipsSweeps) this.#sweep.add(ranges);
+    this.#wake();
+  }
+
+  /** Call when a batch was rolled back, because it may have freed pages. */
+  onRefused(): void {
+    this.#hasFailed = true;
+    this.sweepSoon();
+  }
+
+  /** Stops all further writes. Resolves when the current round has stopped reading tables. */
+  close(): Promise<void> {
+    this.#state = 'closed';
+    this.#roundTimer?.cancel();
+    this.#sweepTimer?.cancel();
+    return this.#round;
+  }
+
+  #sweepPeriodically(): void {
+    this.sweepSoon();
+    this.#sweepTimer = this.#parts.ports.clock.setTimer(SWEEP_INTERVAL_MS, () => this.#sweepPeriodically());
+  }
+
+  #wake(): void {
+    const { hasOverflowed, size } = this.garbage;
+    if (this.#state !== 'idle' || (size === 0 && !hasOverflowed && !this.#sweep.isDue)) return;
+    const { clock } = this.#parts.ports;
+    this.#state = 'busy';
+    this.#matchedPages = this.garbage.createdPages;
+    this.#roundTimer = clock.setTimer(this.#hasFailed ? RETRY_MS : DELAY_MS, () => {
+      this.#round = runAside(clock, this.#runRound());
+    });
+  }
+
+  async #runRound(): Promise<void> {
+    const { pacer, ports } = this.#parts;
+    this.#hasFailed = false;
+    this.#slice = { beganMs: ports.clock.monotonicMs(), work: 0 };
+    try {
+      while (await this.#runPass());
+    } finally {
+      pacer.worked('expiry', this.#slice.beganMs);
+      if (!this.#isClosed()) this.#state = 'idle';
+      this.#wake();
+    }
+  }
+
+  /** Gives the sweep and every queued collection one step. Returns whether another pass should follow at once. */
+  async #runPass(): Promise<boolean> {
+    const { garbage } = this;
+    if (garbage.hasOverflowed) this.sweepSoon();
+    garbage.hasOverflowed = false;
+    let hasProgressed = false;
+    // The sweep leaves half of the queue to the writes, so it never causes an overflow, and with it another sweep.
+    if (this.#sweep.isDue && garbage.size < garbage.capacity / 2) {
+      hasProgressed = (await this.#attempt(() => this.#sweep.step())) !== 'later';
+      await this.#pace(1);
+    }
+    try {
+      for (const entry of garbage.takeAll()) {
+        if (this.#isClosed()) return false;
+        if ((await this.#runStep(entry)) !== 'later') hasProgressed = true;
+      }
+    } finally {
+      this.#step.lister.close();
+    }
+    return hasProgressed && !this.#mustWait() && !this.#isClosed();
+  }
+
+  async #runStep(entry: Garbage): Promise<StepEnd> {
+    const step = this.#step;
+    const before = step.freedPages;
+    const end = await this.#attempt(() => step.run(entry));
+    if (end !== 'done') this.garbage.putBack(entry);
+    await this.#pace(Math.max(1, step.freedPages - before));
+    return end;
+  }
+
+  async #attempt<T>(work: () => Promise<T>): Promise<T | 'done' | 'later'> {
+    if (this.#mustWait()) return 'later';
+    try {
+      return await work();
+    } catch (error) {
+      // A damaged collection is left alone until the next sweep, or until its key is deleted.
+      if (error instanceof DamageError) return 'done';
+      if (!(error instanceof Refusal || error instanceof DiskError)) throw error;
+      this.#hasFailed = true;
+      return 'later';
+    }
+  }
+
+  /** On a full disk the memtables cannot be flushed, so the collector does not wait for that. */
+  #mustWait(): boolean {
+    const { engine } = this.#parts;
+    return this.#hasFailed || (engine.isFull ? engine.isOverrun : engine.isMemoryFull);
+  }
+
+  /** Counts the work of a step, and waits for the next time slice when the current one is used up. */
+  async #pace(work: number): Promise<void> {
+    const { engine, pacer, ports } = this.#parts;
+    const { clock, probe } = ports;
+    const slice = this.#slice;
+    slice.work += work;
+    this.#matchedPages = Math.min(this.#matchedPages + work, this.garbage.createdPages);
+    const isBehind = this.#matchedPages < this.garbage.createdPages;
+    const usedShare = Math.max((clock.monotonicMs() - slice.beganMs) / SLICE_MS, slice.work / SLICE_WORK);
+    if (this.#isClosed() || (usedShare < (isBehind ? HURRY_FACTOR : 1) && !probe.cruel('slice-is-long'))) return;
+    if (!isBehind) pacer.worked('expiry', slice.beganMs);
+    if (clock.monotonicMs() - pacer.committingSinceMs > SLOW_COMMIT_MS) await sleep(clock, SLOW_COMMIT_MS);
+    await (isBehind ? engine.pause() : pacer.slice('expiry'));
+    this.#slice = { beganMs: clock.monotonicMs(), work: 0 };
+  }
+
+  #isClosed(): boolean {
+    return this.#state === 'closed';
+  }
+}

@@ -1,0 +1,294 @@
+/** The collector on a standalone node, with tiny pages. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { asciiBytes } from '@torc/base/bytes';
+import { orderStamp, type Sibling } from '@torc/base/record/record';
+import type { Collection } from '@torc/collections/collection';
+import type { Identity } from '@torc/collections/pages/page-store';
+import { EMPTY, Span } from '@torc/collections/pages/span';
+import { TINY_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
+import type { Shape } from '@torc/collections/shape';
+import { Hash, HASH_SHAPE } from '@torc/collections/types/hash';
+import { LIST_SHAPE } from '@torc/collections/types/list';
+import { SORTED_SET_SHAPE, SortedSet } from '@torc/collections/types/sorted-set';
+import { pageBucketOf } from '@torc/storage/key';
+import { checkCollections } from '../../src/collector/check-collections.ts';
+import type { NodeOptions } from '../../src/options.ts';
+import { NextVersion, ReadView } from '../../src/store/views.ts';
+import { FORGETTING, NodeWorld } from '../support/node-world.ts';
+
+const TINY: NodeOptions = { ...FORGETTING, treeSizes: TINY_TREE_SIZES };
+const HOUR_MS = 3_600_000;
+
+class World extends NodeWorld {
+  get pages(): number {
+    return this.node.engine.valueCount(pageBucketOf(0));
+  }
+
+  edit(key: string, shape: Shape, work: (collection: Collection) => void): Identity {
+    const { keyspace } = this.node;
+    const bytes = asciiBytes(key);
+    let identity: Identity | undefined;
+    this.node.withLoaded(() =>
+      keyspace.atomically(() => {
+        const collection =
+          keyspace.openCollection(0, bytes, 0, bytes.length, new ReadView()) ??
+          keyspace.newCollection(0, bytes, 0, bytes.length, shape);
+        work(collection);
+        identity = collection.head.identity;
+      }),
+    );
+    return identity as Identity;
+  }
+
+  push(key: string, count: number): Identity {
+    return this.edit(key, LIST_SHAPE, (list) => {
+      for (let n = 0; n < count; n += 1) list.tree(0).insertAt(list.tree(0).count, EMPTY, spanOf(`element ${n}`));
+    });
+  }
+
+  setExpiry(key: string, expiresAtMs: number): void {
+    const { type, value } = this.winner(key);
+    const next = new NextVersion().value(value, 0, value.length, expiresAtMs).typed(type ?? 0);
+    this.node.keyspace.write(0, asciiBytes(key), 0, key.length, next);
+  }
+
+  winner(key: string): Sibling {
+    return this.node.withLoaded(() => this.record(key))?.siblings[0] as Sibling;
+  }
+
+  /** Lets the collector finish, and checks that exactly the reachable pages remain. */
+  async expectRest(): Promise<void> {
+    await this.pass(5000);
+    const { broken, pages, unreachable } = checkCollections(this.node.engine);
+    const { isIdle } = this.node.collector;
+    assert.deepEqual({ broken, unreachable, pages, isIdle }, { broken: [], unreachable: [], pages: this.pages, isIdle: true });
+  }
+}
+
+async function opened(): Promise<World> {
+  const world = new World();
+  await world.open(TINY);
+  return world;
+}
+
+function spanOf(text: string): Span {
+  return new Span(asciiBytes(text), 0, text.length);
+}
+
+const REPLACEMENTS: Record<string, (world: World) => unknown> = {
+  'a delete': (world) => world.remove('key'),
+  'a string': (world) => world.write('key', 'value'),
+  'a string with a causal context': (world) => world.write('key', 'value', { context: world.record('key')?.vector ?? [] }),
+  'an expiry': (world) => world.setExpiry('key', world.node.wallMs() + 10),
+  'a flush': (world) => world.scheduler.settle(world.node.deleteRange(0)),
+  'a small collection': (world) =>
+    world.node.keyspace.atomically(() => {
+      world.remove('key');
+      world.push('key', 1);
+    }),
+  'a transaction that also created and deleted another': (world) =>
+    world.node.keyspace.atomically(() => {
+      world.remove('key');
+      world.push('key', 50);
+      world.remove('key');
+    }),
+};
+
+for (const [name, replace] of Object.entries(REPLACEMENTS)) {
+  test(`the pages of a collection are freed after ${name}`, async () => {
+    const world = await opened();
+    world.push('key', 100);
+    await world.expectRest();
+    const { pages } = world;
+    await replace(world);
+    await world.expectRest();
+    assert.equal(world.pages, 0);
+    assert.ok(pages > 30 && world.node.figures().collector.freedPages >= pages);
+  });
+}
+
+test('a huge key is deleted with one write, and freed in slices across a crash', async () => {
+  const world = await opened();
+  world.push('key', 8000);
+  await world.flush();
+  const { engine } = world.node;
+  const [published, pages] = [engine.publishedRecords, world.pages];
+  world.node.withLoaded(() => world.remove('key'));
+  assert.equal(engine.publishedRecords, published + 1);
+  world.push('key', 50);
+  const { collector } = world.node;
+  // The collector is stopped after its first slices.
+  world.clock.setTimer(100, () => world.clock.onTurnEnd(() => void collector.close()));
+  await world.pass(200);
+  const { freedPages } = collector.figures;
+  assert.ok(freedPages > 0 && freedPages < pages - 1000, `${freedPages} of ${pages} pages`);
+  await world.restart('dropped', 0, TINY);
+  assert.ok(world.pages > 100);
+  await world.expectRest();
+  world.edit('key', LIST_SHAPE, (list) => assert.equal(list.tree(0).count, 50));
+});
+
+test('an expiry that is removed at the last moment keeps all pages, also through a compaction', async () => {
+  const world = await opened();
+  const id = world.push('key', 100);
+  world.setExpiry('key', world.node.wallMs() + 101);
+  world.node.collector.garbage.add(0, id);
+  const flushed = world.node.flush();
+  await world.pass(100);
+  world.setExpiry('key', 0);
+  await world.scheduler.settle(flushed);
+  await world.expectRest();
+  assert.equal(world.node.figures().collector.freedPages, 0);
+});
+
+test('an expired collection never returns without its pages when the clock goes back', async () => {
+  for (const crashAfterMs of [99, 101, 103, 106, 120]) {
+    const world = await opened();
+    const id = world.push('key', 100);
+    world.setExpiry('key', world.node.wallMs() + 50);
+    world.node.collector.garbage.add(0, id);
+    await world.pass(crashAfterMs);
+    await world.restart('dropped', -HOUR_MS, TINY);
+    assert.deepEqual(checkCollections(world.node.engine).broken, []);
+    await world.expectRest();
+    if (crashAfterMs === 120) assert.equal(world.pages, 0);
+  }
+});
+
+test('freeing detached subtrees neither fails WATCH nor outranks a hinted write', async () => {
+  const world = await opened();
+  world.push('key', 400);
+  world.edit('key', LIST_SHAPE, (list) => list.trim(0, 0, 390));
+  const watched = (): number => world.node.keyspace.stampOf(0, asciiBytes('key'), 0, 3);
+  const [stamp, before] = [watched(), world.winner('key')];
+  await world.expectRest();
+  assert.ok(world.pages < 15 && world.winner('key').dot.stamp > stamp);
+  assert.equal(watched(), stamp);
+  assert.ok(orderStamp(world.winner('key')) - orderStamp(before) < 20);
+  world.push('key', 1);
+  assert.notEqual(watched(), stamp);
+});
+
+test('the index of a trimmed sorted set is cleaned, from cold pages', async () => {
+  const world = await opened();
+  world.edit('key', SORTED_SET_SHAPE, (collection) => {
+    const set = new SortedSet(collection);
+    for (let n = 0; n < 300; n += 1) set.set(spanOf(`member ${n}`), n);
+  });
+  world.edit('key', SORTED_SET_SHAPE, (collection) => new SortedSet(collection).removeRange(0, 290));
+  await world.scheduler.settle(world.node.flush());
+  await world.restart('dropped', 0, TINY);
+  await world.expectRest();
+  world.edit('key', SORTED_SET_SHAPE, (collection) => assert.equal(collection.tree(1).count, 10));
+});
+
+test('the hourly sweep deletes expired fields that are never read', async () => {
+  const world = await opened();
+  const nowMs = world.node.wallMs();
+  world.edit('key', HASH_SHAPE, (collection) => {
+    const hash = new Hash(collection, nowMs);
+    for (let n = 0; n < 100; n += 1) hash.set(spanOf(`field ${n}`), spanOf('value'));
+    for (let n = 10; n < 100; n += 1) hash.setExpiry(spanOf(`field ${n}`), nowMs + (n < 90 ? 1000 : 9 * HOUR_MS));
+  });
+  await world.pass(HOUR_MS);
+  await world.expectRest();
+  world.edit('key', HASH_SHAPE, (collection) => assert.equal(collection.tree(0).count, 20));
+});
+
+test('a sweep reads the owner pages only', async () => {
+  const world = await opened();
+  for (let n = 0; n < 100; n += 1) world.push(`key ${n}`, 30);
+  await world.expectRest();
+  const before = world.node.pageLookups;
+  world.node.collector.sweepSoon();
+  await world.expectRest();
+  assert.equal(world.node.pageLookups - before, 100);
+});
+
+test('a collection that the full queue has dropped is found by a sweep', async () => {
+  const world = await opened();
+  const { garbage } = world.node.collector;
+  garbage.capacity = 130;
+  for (let n = 0; n < 300; n += 1) world.push(`key ${n}`, 8);
+  for (let n = 0; n < 300; n += 1) world.remove(`key ${n}`);
+  assert.equal(garbage.size, 130);
+  await world.expectRest();
+  assert.equal(world.pages, 0);
+});
+
+test('an id that is being built is left alone', async () => {
+  const world = await opened();
+  const id = world.push('key', 100);
+  const { pages } = world;
+  world.node.holds.building.add(id.stamp);
+  world.remove('key');
+  await world.pass(5000);
+  assert.equal(world.pages, pages);
+  world.node.holds.building.clear();
+  world.node.holds.onAbandoned(0, id);
+  await world.expectRest();
+});
+
+test('a broken tree stops neither the collector nor its own deletion', async () => {
+  const world = await opened();
+  world.push('broken', 100);
+  world.edit('broken', LIST_SHAPE, (list) => {
+    list.trim(0, 0, 90);
+    const [page] = [...list.pages()].slice(-1);
+    list.head.freePage(page as number, 0);
+  });
+  world.push('other', 100);
+  world.remove('other');
+  await world.pass(5000);
+  const report = checkCollections(world.node.engine);
+  assert.deepEqual([report.broken.length, report.unreachable, world.node.collector.isIdle], [1, [], true]);
+  world.remove('broken');
+  await world.expectRest();
+  assert.equal(world.pages, 0);
+});
+
+test('pages without an owner page are kept while their head may exist', async () => {
+  const world = await opened();
+  world.push('key', 100);
+  world.edit('key', LIST_SHAPE, (list) => list.head.freePage(0, 0));
+  const { pages } = world;
+  await world.pass(10);
+  await world.restart('kept', 0, TINY);
+  await world.pass(5000);
+  assert.equal(world.pages, pages);
+  world.remove('key');
+  await world.pass(10);
+  await world.restart('kept', 0, TINY);
+  await world.expectRest();
+});
+
+test('the collector keeps up with a client that creates and deletes without a pause', async () => {
+  const world = new World();
+  // Every step then ends a time slice, and is followed by a rest.
+  await world.open(TINY, 1);
+  for (let turn = 0; turn < 200; turn += 1) {
+    for (let n = 0; n < 2; n += 1) {
+      world.push(`key ${n}`, 8);
+      world.remove(`key ${n}`);
+    }
+    await world.turn();
+  }
+  assert.ok(world.pages < 50, `${world.pages} pages remain`);
+});
+
+test('pages are freed on a full disk', async () => {
+  const world = new World();
+  const options = { ...TINY, engine: { ...TINY.engine, reserveBytes: 256 * 1024 } };
+  await world.open(options);
+  world.push('key', 1000);
+  await world.flush();
+  world.disk.capacityBytes = world.disk.usedBytes();
+  for (let n = 0; !world.node.engine.isFull; n += 1) {
+    world.write(`filler ${n}`, new Uint8Array(4096));
+    await world.turn();
+  }
+  world.node.withLoaded(() => world.remove('key'));
+  await world.pass(300);
+  assert.deepEqual([world.pages, world.node.engine.isFull], [0, true]);
+});
