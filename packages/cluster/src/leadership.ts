@@ -200,12 +200,16 @@ export class Leadership {
 
   /**
    * Whether this node's replica of the partition is complete and is a voting replica. A non-voting replica does not
-   * qualify, because writes commit without waiting for it and it may be stale.
+   * qualify, because writes commit without waiting for it and it may be stale. Neither does a replica that a full copy
+   * is overwriting, because it may have only a part of a collection.
    */
   hasCopy(partition: number): boolean {
     const replica = this.#context.replicas.get(partition);
-    const state = replica?.copy.state;
-    return (state === 'whole' || state === 'old') && replica?.counts(this.#context.node) === true;
+    if (replica?.counts(this.#context.node) !== true) return false;
+    const { copy, role } = replica;
+    const isOverwritten = role.kind === 'follower' && role.copying !== undefined && role.copying.staged === undefined;
+    if (isOverwritten) return this.#context.flaws.answersBetweenPieces;
+    return copy.state === 'whole' || copy.state === 'old';
   }
 
   /** Whether a local replica has received part of a full copy, which it will apply only once the copy is complete. */

@@ -2,13 +2,14 @@
 import { copyBytes } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
+import { Patch } from '@torc/base/record/patch';
 import { winnerIsTombstone } from '@torc/base/record/single';
 import { keptSince } from './care/kept-log.ts';
 import type { LoggedMemtable } from './care/replaced-in-log.ts';
 import type { EntrySink } from './commit-log/entry.ts';
 import type { FilePorts, LogFile } from './commit-log/log-file.ts';
 import { checkpointName, checkpointNumbers, logName, logNumbers, TEMPORARY_SUFFIX } from './commit-log/names.ts';
-import { type CutPlace, LogRecovery } from './commit-log/recovery.ts';
+import { type CutPlace, LogRecovery, UnfitPatch } from './commit-log/recovery.ts';
 import { DamagePolicy, type Gap } from './commit-log/salvage.ts';
 import { EngineKey, KEY_PREFIX_BYTES } from './key.ts';
 import { readCheckpoint } from './legacy/checkpoint-reader.ts';
@@ -80,18 +81,18 @@ export function recoverEngine(
   // legacy log entries do not say whether they add or remove a key.
   const isUnflushed = contents.logFloor === 0;
   const counts = new ValueCounts();
-  const sink = new MemtableSink(memtables.active.memtable, isUnflushed ? undefined : counts);
+  const sink = new MemtableSink(memtables.active.memtable, isUnflushed ? undefined : counts, policy);
   for (const [name, value] of contents.state) sink.state(name, value);
   const floor = isUnflushed ? readOld(ports, policy, sink) : contents.logFloor;
   const sureFloor = keptSince(contents.state, recovered.sureFloor);
   const log = spendReserve(ports, sureFloor, () => {
     counts.reset(contents.counts);
-    return new LogRecovery(ports, policy, sink).run(floor, contents.cleanEnd);
+    return new LogRecovery(ports, policy, sink).run(floor, contents.cleanEnd, found.version);
   });
   // Write the new manifest only after the rest of recovery has succeeded. Once the new manifest exists, startup no
   // longer reads the old one. If recovery then failed, the next startup would not report any damage in the old
   // manifest.
-  const manifest = spendReserve(ports, sureFloor, () => Manifest.begin(ports, recovered));
+  const manifest = spendReserve(ports, sureFloor, () => Manifest.begin(ports, { ...recovered, version: log.file.version }));
   if (isUnflushed) countAll(sink.memtable, counts);
   removeStale(ports, contents.tables, floor, keptSince(contents.state, floor));
   const report = {
@@ -176,14 +177,17 @@ class MemtableSink implements EntrySink {
   readonly memtable: Memtable;
   readonly states = new Map<number, number>();
   readonly #counts: ValueCounts | undefined;
+  readonly #policy: DamagePolicy;
   readonly #key = new EngineKey();
+  readonly #patch = new Patch();
   /**
    * The number of the log batch being replayed. Each replayed memtable entry is tagged with the number of the batch
    * that originally wrote it. Snapshots compare these numbers (their low 32 bits) to decide which entries they can see.
    */
   #batch = 0;
 
-  constructor(memtable: Memtable, counts: ValueCounts | undefined) {
+  constructor(memtable: Memtable, counts: ValueCounts | undefined, policy: DamagePolicy) {
+    this.#policy = policy;
     this.memtable = memtable;
     memtable.savesReplaced = false;
     this.#counts = counts;
@@ -199,6 +203,25 @@ class MemtableSink implements EntrySink {
     copyBytes(bytes, recordStart, recordEnd, memtable.bytesOf(ref), memtable.recordAt(ref));
     memtable.publish(ref, key, found, this.#batch);
     memtable.settle();
+  }
+
+  /** A salvage skips a patch whose base was lost, so the key keeps its last complete version. */
+  patch(bytes: Uint8Array, keyStart: number, patchStart: number, patchEnd: number): void {
+    if (patchStart - keyStart < KEY_PREFIX_BYTES) throw new UnfitPatch();
+    const { memtable } = this;
+    const key = this.#key.aimAt(bytes, keyStart, patchStart);
+    const patch = this.#patch.aim(bytes, patchStart, patchEnd);
+    const found = memtable.find(key);
+    const at = found === 0 ? 0 : memtable.recordAt(found);
+    if (found !== 0 && patch.fits(memtable.wordsOf(found), at, at + memtable.recordBytes(found))) {
+      memtable.patch(key, found, patch, this.#batch);
+      memtable.settle();
+    } else if (!this.#policy.salvage) {
+      throw new UnfitPatch();
+    } else if (this.#policy.gaps.length === 0) {
+      const gap = { firstBatch: this.#batch, lastBatch: this.#batch };
+      this.#policy.meet(new DamageError('log', 0, new UnfitPatch().message), gap);
+    }
   }
 
   batch(batch: number): void {

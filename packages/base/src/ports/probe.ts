@@ -103,6 +103,11 @@ export const PLANTED_BUGS = [
   'build-sets-head-early',
   'script-runs-twice-after-failover',
   'killed-script-leaves-writes',
+  'patch-ignores-base',
+  'patch-sent-to-joining-follower',
+  'patch-first-in-memtable',
+  'join-omits-tail-pages',
+  'copy-answers-between-pieces',
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];

@@ -11,7 +11,8 @@ import type { Term } from './term.ts';
 
 /**
  * A batch of complete records of one partition, in commit-log encoding. The batch is applied atomically. An item in it
- * can also state that a key has no record.
+ * can also state that a key has no record. The changes of a command may have patches in place of records, which only a
+ * replica with exactly the leader's records can apply.
  */
 export type Changes = Uint8Array;
 
@@ -144,6 +145,8 @@ export interface Copies {
   put(partition: number, changes: Changes, at: Position): void;
   /** Applies a batch of entries, as `put` does for one. All of their partitions' local replicas must be caught up. */
   putAll(entries: Entries, positionIn: (partition: number) => Position): void;
+  /** Returns the changes that a command has just made, with complete records in place of any patches. */
+  withoutPatches(changes: ChangeRange): ChangeRange;
   /**
    * Copies the keys of the encoded writes in `changes[start, end)` to `into`, starting at offset `at`. Returns the
    * offset at which the last key would end. If that is beyond the end of `into`, only the keys that fit were copied.

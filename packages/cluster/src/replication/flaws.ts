@@ -29,6 +29,8 @@ const BUGS = {
   horizonWithoutHints: 'leader-horizon-without-hints',
   oldCopiesAlike: 'leader-old-copies-alike',
   oldCopiesNotGathered: 'leader-old-copies-not-gathered',
+  patchesBeforeJoin: 'patch-sent-to-joining-follower',
+  answersBetweenPieces: 'copy-answers-between-pieces',
 } as const;
 
 /** The planted bugs that are enabled. All are false in production. */

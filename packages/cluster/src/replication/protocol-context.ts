@@ -43,7 +43,7 @@ export const LEADER_OPTIONS: LeaderOptions = {
   stuckMs: 1000,
   backlogBytes: 256 * 1024,
   backlogReviewMs: 1000,
-  missedKeysBytes: 32 * 1024 * 1024,
+  missedKeysBytes: 64 * 1024 * 1024,
   commandNames: 4096,
   replyBytes: 4 * 1024 * 1024,
   allReplyBytes: 64 * 1024 * 1024,

@@ -11,24 +11,26 @@
  */
 import { DiskError, Refusal } from '@torc/base/errors';
 import type { History } from '@torc/cluster/replication/backlog';
-import type {
-  ChangeRange,
-  Changes,
-  Copies,
-  KeyPage,
-  Keys,
-  KeySet,
-  Page,
-  Range,
+import {
+  type ChangeRange,
+  type Changes,
+  changesIn,
+  type Copies,
+  type KeyPage,
+  type Keys,
+  type KeySet,
+  type Page,
+  type Range,
+  rangeOf,
 } from '@torc/cluster/replication/changes';
-import { type Entries, unpack } from '@torc/cluster/replication/codec/entries';
+import { type Entries, partitionAt, unpack } from '@torc/cluster/replication/codec/entries';
 import type { StoredPartition } from '@torc/cluster/leadership';
 import type { PartitionMark, QuietSpan, StreamMark } from '@torc/cluster/replication/marks';
 import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import type { Position } from '@torc/cluster/replication/position';
 import { EMPTY_COPY } from '@torc/cluster/replication/replica';
 import { copyKeys } from '@torc/storage/commit-log/entry';
-import { bucketAt, type EngineKey } from '@torc/storage/key';
+import { bucketAt, type EngineKey, isPageBucket } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import { RecordPutter } from '../store/record-putter.ts';
 import { Bookmarks } from './copies/bookmarks.ts';
@@ -42,6 +44,7 @@ import { readQuiet, writeQuiet } from './copies/mark-codec.ts';
 import { MarkRecords, commitOpenBatch, unlessDamaged } from './copies/mark-records.ts';
 import { Marks } from './copies/marks.ts';
 import { PartitionRecords } from './copies/partition-records.ts';
+import { ReceivedPatches } from './copies/received-patches.ts';
 import { TailArchive, LogTail } from './copies/tail-archive.ts';
 import { Tails } from './copies/tail-keys.ts';
 import type { Partitions } from './partitions.ts';
@@ -59,13 +62,17 @@ export class EngineCopies implements Copies {
    * append that sends the merged record to followers. Reads of the record must wait until that append is committed.
    */
   onMerged: (number: number) => void = () => {};
-  /** Partitions whose changes could not be applied because of a damaged block. The caller discards those replicas. */
+  /**
+   * Partitions whose changes could not be applied, because a block is damaged or a patch did not find its base. The
+   * caller discards those replicas.
+   */
   readonly spoiled: number[] = [];
   /** Whether the persisted replication state (marks) could not be read because of a damaged block. */
   areMarksLost = false;
   readonly #parts: NodeParts;
   readonly #partitions: () => Partitions;
   readonly #putter: RecordPutter;
+  readonly #patches: ReceivedPatches;
   readonly #records: PartitionRecords;
   readonly #quiet: MarkRecords;
   readonly #bookmarks: Bookmarks;
@@ -86,7 +93,8 @@ export class EngineCopies implements Copies {
     this.#parts = parts;
     this.#partitions = partitions;
     this.#putter = new RecordPutter(engine);
-    this.#records = new PartitionRecords(engine, this.#putter, new Loads(ports.clock));
+    this.#patches = new ReceivedPatches(engine, this.#putter, ports.probe);
+    this.#records = new PartitionRecords(engine, this.#putter, this.#patches, new Loads(ports.clock));
     this.#quiet = new MarkRecords(engine, this.#putter);
     this.#bookmarks = new Bookmarks(parts, new MarkRecords(engine, this.#putter));
     parts.recordStore.running.onCut = () => this.#marks.writes();
@@ -217,13 +225,20 @@ export class EngineCopies implements Copies {
 
   put(partition: number, changes: Changes, at: Position): void {
     this.#marks.puts(partition, at);
-    if (!this.#records.put(changes)) this.spoiled.push(partition);
+    const isApplied = this.#records.put(changes);
+    if (this.#patches.unfit.splice(0).length > 0 || !isApplied) this.spoiled.push(partition);
   }
 
   putAll(entries: Entries): void {
     this.#marks.putsEntries();
     if (!this.#records.put(entries.changes, true))
       this.spoiled.push(...unpack(entries).map(({ partition }) => partition));
+    const { unfit } = this.#patches;
+    if (unfit.length > 0) this.spoiled.push(...new Set(unfit.splice(0).map((offset) => partitionAt(entries, offset))));
+  }
+
+  withoutPatches(changes: ChangeRange): ChangeRange {
+    return rangeOf(this.#records.withoutPatches(changesIn(changes)));
   }
 
   eachKey(lists: readonly Keys[]): Keys[] {
@@ -328,7 +343,9 @@ export class EngineCopies implements Copies {
     // A bug that simulations can inject to test their checkers: it treats uncommitted changes as committed.
     const isForgotten = this.#parts.ports.probe.planted('leader-tail-forgotten');
     const tails = isForgotten ? new Tails(this.#partitions(), new Map()) : this.#tails();
-    return new LogTail(this.#archive, tails, (keys) => this.#records.valuesNow(keys));
+    const omitsPages = this.#parts.ports.probe.planted('join-omits-tail-pages');
+    const withoutPages = (keys: Keys): Keys => keyList(keysIn([keys]).filter((key) => !isPageBucket(bucketAt(key, 0))));
+    return new LogTail(this.#archive, tails, (keys) => this.#records.valuesNow(omitsPages ? withoutPages(keys) : keys));
   }
 
   /**

@@ -43,6 +43,7 @@ import {
 import { highestKnown, orderStampFor, writeRecord } from '@torc/base/record/write';
 import { cutCopy } from '@torc/base/slab';
 import { Collection } from '@torc/collections/collection';
+import type { Draft } from '@torc/collections/pages/draft';
 import type { CollectionId, Identity } from '@torc/collections/pages/page-store';
 import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
 import type { Engine } from '@torc/storage/engine';
@@ -57,6 +58,7 @@ import { CollectionGate } from './collections/collection-gate.ts';
 import { CollectionStore } from './collections/collection-store.ts';
 import { GarbageQueue } from './collections/garbage-queue.ts';
 import { StampAliases } from './collections/stamp-aliases.ts';
+import { Patcher } from './collections/patcher.ts';
 import { StoredPages } from './collections/stored-pages.ts';
 import { RunningCommand } from './running-command.ts';
 import { orderStampIn } from './order-stamp.ts';
@@ -118,6 +120,7 @@ export class RecordStore {
   readonly gate: CollectionGate = new CollectionGate();
   readonly garbage: GarbageQueue = new GarbageQueue();
   readonly stampAliases: StampAliases = new StampAliases();
+  readonly #patcher: Patcher;
   readonly treeSizes: TreeSizes;
   readonly #random: Random;
   readonly mayBeStale = false;
@@ -141,7 +144,8 @@ export class RecordStore {
     this.#identity = identity;
     this.#engine = parts.engine;
     this.running = new RunningCommand(parts.engine);
-    this.pages = new StoredPages(parts.engine, this.running, identity.actor);
+    this.#patcher = new Patcher(parts.engine, this.running);
+    this.pages = new StoredPages(parts.engine, this.running, this.#patcher, identity.actor);
     this.treeSizes = parts.treeSizes;
     this.#random = parts.random;
     this.#stamps = parts.stamps;
@@ -341,6 +345,22 @@ export class RecordStore {
     this.#publish(ref, key, old, change);
   }
 
+  /**
+   * Writes the changed head of a collection as a patch, with a reserved timestamp. `next` has its type and expiry.
+   * Returns false, and changes nothing, if it must be written whole.
+   */
+  patch(key: EngineKey, next: NextVersion, draft: Draft): boolean {
+    const old = this.#view;
+    if (!this.#engine.readForWrite(key, old) || old.from !== FROM_ACTIVE) return false;
+    const words = this.#engine.memtable.wordsOf(old.ref);
+    if (winnerType(old.bytes, old.start) !== next.type || winnerExpiresIn(words, old.start) !== next.expiresAtMs)
+      return false;
+    this.#seen.look(words, old.start, this.#identity);
+    if (this.#seen.own < 0 || !this.#patcher.write(key, old.ref, draft, this.#aim(next, old.start))) return false;
+    this.#announce(key);
+    return true;
+  }
+
   #replace(key: EngineKey, next: NextVersion, foundBefore: boolean): void {
     const engine = this.#engine;
     const old = this.#view;
@@ -370,6 +390,10 @@ export class RecordStore {
     const { running } = this;
     if (running.isOn) running.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
     engine.publish(ref, key, old, change);
+    this.#announce(key);
+  }
+
+  #announce(key: EngineKey): void {
     this.onWrite?.(key);
     this.onWriteWhileHeld?.(key);
   }

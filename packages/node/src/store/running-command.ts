@@ -7,7 +7,7 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { Refusal } from '@torc/base/errors';
 import { type ChangeRange, changesIn, rangeOf } from '@torc/cluster/replication/changes';
 import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
-import { ENTRY_HEADER_BYTES, ENTRY_WHOLE } from '@torc/storage/commit-log/entry';
+import { ENTRY_HEADER_BYTES, ENTRY_STATE } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, FIRST_SYSTEM_BUCKET, KEY_PREFIX_BYTES } from '@torc/storage/key';
 
@@ -138,7 +138,7 @@ export class RunningCommand {
 /** False for the engine's internal state entries, and for records of system buckets. */
 function isOfClient(words: DataView, at: number): boolean {
   const kind = words.getUint8(at + 3) & 0x0f;
-  return kind === ENTRY_WHOLE && words.getUint16(at + ENTRY_HEADER_BYTES) < FIRST_SYSTEM_BUCKET;
+  return kind !== ENTRY_STATE && words.getUint16(at + ENTRY_HEADER_BYTES) < FIRST_SYSTEM_BUCKET;
 }
 
 function entryEnd(words: DataView, at: number): number {

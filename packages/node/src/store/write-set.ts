@@ -362,7 +362,8 @@ export class WriteSet implements PageReader, PageEditor {
     const totals = this.#writes.at(-1) ?? NO_WRITES;
     const pages = this.#pages?.all;
     if (this.#journal.end > 0) store.running.requireRoom(this.logBytes);
-    store.reserveStamps(totals, this.#writes.length + 1);
+    // A head whose patch is given up uses two timestamps.
+    store.reserveStamps(totals, 2 * this.#writes.length + 1);
     this.#requireNoRollback();
     store.withRoom(() => {
       // The heads get later timestamps than their pages, so the next change of a page gets a later one, too.
@@ -370,8 +371,8 @@ export class WriteSet implements PageReader, PageEditor {
       for (const page of pages ?? NO_PAGES) if (!page.isReplaced) store.pages.write(page, pageStamp);
       for (const write of this.#writes) {
         if (write.isReplaced) this.#queueIfHead(write);
-        else if (write.record === undefined) store.write(this.#keyOf(write), this.#versionOf(write));
-        else store.put(this.#keyOf(write), write.record);
+        else if (write.record !== undefined) store.put(this.#keyOf(write), write.record);
+        else if (!this.#patch(write)) store.write(this.#keyOf(write), this.#versionOf(write));
       }
     });
     this.#writes.length = 0;
@@ -408,6 +409,14 @@ export class WriteSet implements PageReader, PageEditor {
     if (!isHead(write.type)) return;
     const { bytes, valueStart } = this.#versionOf(write);
     this.#store.garbage.addHead(write.bucket, bytes, valueStart);
+  }
+
+  /** Stores a write as a patch, if possible. */
+  #patch(write: PendingWrite): boolean {
+    const { draft, expiresAtMs, type } = write;
+    if (draft === undefined) return false;
+    const next = this.#next.value(draft.base.bytes, 0, 0, expiresAtMs).typed(type);
+    return this.#store.patch(this.#keyOf(write), next, draft);
   }
 
   /**

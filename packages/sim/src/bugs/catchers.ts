@@ -26,6 +26,7 @@ import { runDoublingRing } from './doubling-ring.ts';
 import { runFilledReplica } from './filled-replica.ts';
 import { runHinderedMoves } from './hindered-moves.ts';
 import { runLeavingMember } from './leaving-member.ts';
+import { runPatchingRing } from './patching-ring.ts';
 import { runPublishingRing } from './publishing-ring.ts';
 import { runReturningFollower } from './returning-follower.ts';
 import { runUpgradingRing } from './upgrading-ring.ts';
@@ -91,6 +92,14 @@ const copyingRun: Catcher = {
 };
 
 const collectingRun: Catcher = { name: 'collector run: whole trees, no unreachable page', cost: 1, run: runCollectingRing };
+
+function patchingRun(story: Parameters<typeof runPatchingRing>[0]): Catcher {
+  return {
+    name: `patches, ${story}: replicas are equal`,
+    cost: 10,
+    run: async (seed, planted) => (await runPatchingRing(story, seed, planted)).violations,
+  };
+}
 
 const scriptingRun: Catcher = {
   name: 'script run: once, or not at all if killed',
@@ -345,6 +354,11 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'build-sets-head-early': copyingRun,
   'script-runs-twice-after-failover': scriptingRun,
   'killed-script-leaves-writes': scriptingRun,
+  'patch-ignores-base': patchingRun('a follower differs'),
+  'patch-sent-to-joining-follower': patchingRun('a follower gets pieces'),
+  'patch-first-in-memtable': patchingRun('a follower flushes'),
+  'join-omits-tail-pages': patchingRun('a leader is cut off'),
+  'copy-answers-between-pieces': patchingRun('a follower gets pieces'),
 };
 
 export interface Catch {

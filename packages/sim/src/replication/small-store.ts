@@ -1,5 +1,5 @@
 /** An in-memory `LeaderStore`. A crash discards every batch that was not synced. */
-import type { Changes, KeyPage, KeyRoom, Keys, KeySet, Page } from '@torc/cluster/replication/changes';
+import type { ChangeRange, Changes, KeyPage, KeyRoom, Keys, KeySet, Page } from '@torc/cluster/replication/changes';
 import { type Entries, unpack } from '@torc/cluster/replication/codec/entries';
 import type { StoredPartition } from '@torc/cluster/leadership';
 import { horizonOf, type PartitionMark, type StreamMark } from '@torc/cluster/replication/marks';
@@ -119,6 +119,10 @@ export class SmallStore implements LeaderStore {
    * Copies the keys of an encoded list of changes into `into`, and returns the end offset. For simplicity this store
    * copies the whole list, and ignores the values when it reads the keys back.
    */
+  withoutPatches(changes: ChangeRange): ChangeRange {
+    return changes;
+  }
+
   copyKeys(changes: DataView, start: number, end: number, into: KeyRoom, at: number): number {
     if (at + end - start <= into.roomBytes) copyWords(changes, start, end, into.words, at);
     return at + end - start;

@@ -18,8 +18,7 @@ import { readFileHeader } from '../commit-log/log-reader.ts';
 import { logName, logNumbers, manifestName, manifestNumbers } from '../commit-log/names.ts';
 import { DamagePolicy } from '../commit-log/salvage.ts';
 import { withCleanEnd } from '../manifest/contents.ts';
-import type { ManifestContents } from '../manifest/edit.ts';
-import { writeSnapshotManifest } from '../manifest/manifest.ts';
+import { type Manifest, writeSnapshotManifest } from '../manifest/manifest.ts';
 import { recoverManifest } from '../manifest/manifest-recovery.ts';
 import { tableName } from '../sstable/names.ts';
 
@@ -44,7 +43,7 @@ export interface CheckpointReport {
 export async function writeCheckpoint(
   ports: FilePorts,
   name: string,
-  contents: ManifestContents,
+  { contents, version }: Pick<Manifest, 'contents' | 'version'>,
   segment: number,
   otherFiles: readonly string[],
 ): Promise<CheckpointReport> {
@@ -64,7 +63,7 @@ export async function writeCheckpoint(
   disk.syncDirectory(path);
   disk.syncDirectory(CHECKPOINTS);
   disk.syncDirectory('');
-  await writeSnapshotManifest(ports, `${path}/${manifestName(CHECKPOINT_MANIFEST)}`, withCleanEnd(contents, cleanEnd));
+  await writeSnapshotManifest(ports, `${path}/${manifestName(CHECKPOINT_MANIFEST)}`, withCleanEnd(contents, cleanEnd), version);
   disk.syncDirectory(path);
   ports.probe.reached('checkpoint-written');
   return { path, tables: contents.tables.size, segments: segments.length };

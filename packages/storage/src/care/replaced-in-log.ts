@@ -6,8 +6,9 @@
  * newest segment first. Only the first rejected batch needs that scan, because the memtable does keep copies once disk
  * space is low.
  */
-import { copyBytes } from '@torc/base/bytes';
+import { copyBytes, wordsOf } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
+import { Patch } from '@torc/base/record/patch';
 import type { EntrySink } from '../commit-log/entry.ts';
 import { FRAME_CLOSED } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
@@ -23,8 +24,8 @@ export interface LoggedMemtable {
   /** Every entry of the memtable was written to this log segment or a later one. */
   readonly firstSegment: number;
   /**
-   * Whether the memtable can be restored from the commit log. That is the case if, for every key, the last log entry
-   * matches the record in the memtable.
+   * Whether the memtable can be restored from the commit log. That is the case if, for every key, the log entries
+   * yield the record in the memtable.
    */
   readonly isWhole: boolean;
 }
@@ -76,74 +77,107 @@ export class ReplacedInLog {
 
   #restore(missing: Set<number>): void {
     const { memtable, firstSegment } = this.#logged;
+    const sink = new ReplacedSink(memtable, missing);
+    const newer: { number: number; limit: number }[] = [];
     let { number, endBytes: limit } = this.#log.end;
-    for (; missing.size > 0; number -= 1) {
+    for (; ; number -= 1) {
       if (number < firstSegment)
         throw new DamageError(logName(number + 1), 0, 'the commit log lacks records needed to undo a write batch');
-      const reader = LogReader.open(this.#ports.disk, logName(number), 'log', coverOf(this.#ports.probe));
-      restoreFrom(reader, limit, memtable, missing);
-      limit = reader.header.previousBytes;
+      const previousBytes = this.#read(number, limit, sink);
+      if (sink.records.size === missing.size) break;
+      newer.unshift({ number, limit });
+      limit = previousBytes;
     }
+    // The segments were read newest first. Read the newer ones again, so that their entries take effect in order.
+    for (const segment of newer) this.#read(segment.number, segment.limit, sink);
+    for (const [ref, { bytes, sizeBytes }] of sink.records) {
+      if (sizeBytes !== memtable.recordBytes(ref))
+        throw new DamageError(logName(number), 0, 'a record in the commit log does not match the memtable');
+      copyBytes(bytes, 0, sizeBytes, memtable.bytesOf(ref), memtable.recordAt(ref));
+      missing.delete(ref);
+    }
+  }
+
+  /** Passes a segment's entries to `sink`, and returns the valid length of the previous segment. */
+  #read(number: number, limit: number, sink: EntrySink): number {
+    const reader = LogReader.open(this.#ports.disk, logName(number), 'log', coverOf(this.#ports.probe));
+    const walk = walkFrames(reader, limit, (offset, frame) => {
+      if (frame.type !== FRAME_CLOSED) reader.deliver(offset, frame, sink);
+    });
+    if (walk.endBytes !== limit) throw new DamageError(reader.path, walk.endBytes, 'invalid frame');
+    return reader.header.previousBytes;
   }
 }
 
-/**
- * Restores overwritten memtable records from one log segment. `missing` lists the memtable entries that still need
- * restoring; those restored here are removed from it.
- */
-function restoreFrom(reader: LogReader, limit: number, memtable: Memtable, missing: Set<number>): void {
-  const sink = new ReplacedSink(reader.path, memtable, missing);
-  const walk = walkFrames(reader, limit, (offset, frame) => {
-    if (frame.type !== FRAME_CLOSED) reader.deliver(offset, frame, sink);
-  });
-  if (walk.endBytes !== limit) throw new DamageError(reader.path, walk.endBytes, 'invalid frame');
-  sink.end();
+/** A record that is being rebuilt from the log. */
+class LoggedRecord {
+  bytes: Uint8Array = new Uint8Array(0);
+  words: DataView = wordsOf(this.bytes);
+  /** The record's size, or -1 if the last patch did not apply. */
+  sizeBytes = 0;
+
+  replace(from: Uint8Array, start: number, end: number): void {
+    this.#reserve(end - start);
+    copyBytes(from, start, end, this.bytes, 0);
+    this.sizeBytes = end - start;
+  }
+
+  apply(patch: Patch): void {
+    if (this.sizeBytes < 0 || !patch.fits(this.words, 0, this.sizeBytes)) {
+      this.sizeBytes = -1;
+      return;
+    }
+    this.#reserve(patch.peakBytes);
+    patch.applyTo(this.words, 0);
+    this.sizeBytes = patch.sizeBytes;
+  }
+
+  #reserve(sizeBytes: number): void {
+    if (sizeBytes <= this.bytes.length) return;
+    const larger = new Uint8Array(Math.max(sizeBytes, 2 * this.bytes.length));
+    larger.set(this.bytes);
+    this.bytes = larger;
+    this.words = wordsOf(larger);
+  }
 }
 
-/**
- * Restores overwritten memtable entries by copying their records from the commit log. If the log has several entries
- * for a key, the last one is used.
- */
+/** Rebuilds the records of the `missing` memtable entries, each from its last whole entry and the patches after it. */
 class ReplacedSink implements EntrySink {
-  readonly #path: string;
+  /** The records for which a whole entry has been seen, by the address of their memtable entry. */
+  readonly records = new Map<number, LoggedRecord>();
   readonly #memtable: Memtable;
-  readonly #missing: Set<number>;
-  /**
-   * For each memtable entry being restored, by address: whether the record from the log fits in the entry. It fits if
-   * the key's last log entry has a record of the same size as the memtable entry's record.
-   */
-  readonly #fits = new Map<number, boolean>();
+  readonly #missing: ReadonlySet<number>;
   readonly #key = new EngineKey();
+  readonly #patch = new Patch();
   /**
    * A filter for the keys being restored, indexed by the low 16 bits of a key's position on the hash ring. It avoids a
    * memtable lookup for nearly all log entries.
    */
   readonly #positions = new Uint8Array(1 << 16);
 
-  constructor(path: string, memtable: Memtable, missing: Set<number>) {
-    this.#path = path;
+  constructor(memtable: Memtable, missing: ReadonlySet<number>) {
     this.#memtable = memtable;
     this.#missing = missing;
     for (const ref of missing) this.#positions[positionLow(memtable.bytesOf(ref), memtable.keyAt(ref))] = 1;
   }
 
   record(_change: number, bytes: Uint8Array, keyStart: number, start: number, end: number): void {
-    if (this.#positions[positionLow(bytes, keyStart)] === 0) return;
-    const memtable = this.#memtable;
-    const ref = memtable.find(this.#key.aimAt(bytes, keyStart, start));
-    if (ref === 0 || !this.#missing.has(ref)) return;
-    const fits = end - start === memtable.recordBytes(ref);
-    if (fits) copyBytes(bytes, start, end, memtable.bytesOf(ref), memtable.recordAt(ref));
-    this.#fits.set(ref, fits);
+    const ref = this.#find(bytes, keyStart, start);
+    if (!this.#missing.has(ref)) return;
+    const record = this.records.get(ref) ?? new LoggedRecord();
+    this.records.set(ref, record);
+    record.replace(bytes, start, end);
+  }
+
+  patch(bytes: Uint8Array, keyStart: number, start: number, end: number): void {
+    this.records.get(this.#find(bytes, keyStart, start))?.apply(this.#patch.aim(bytes, start, end));
   }
 
   state(): void {}
 
-  end(): void {
-    for (const [ref, fits] of this.#fits) {
-      if (!fits) throw new DamageError(this.#path, 0, 'a record in the commit log does not match the memtable');
-      this.#missing.delete(ref);
-    }
+  #find(bytes: Uint8Array, keyStart: number, keyEnd: number): number {
+    if (this.#positions[positionLow(bytes, keyStart)] === 0) return 0;
+    return this.#memtable.find(this.#key.aimAt(bytes, keyStart, keyEnd));
   }
 }
 

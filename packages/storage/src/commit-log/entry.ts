@@ -7,12 +7,14 @@
  *
  * An entry of kind `whole` replaces the record of its key. Its `change` field is its effect on the database's count of
  * live keys. An entry of kind `state` sets one of the engine's state variables: the key is the variable's one-byte
- * name, and the record is a u64. Kind 2 is reserved and has never been written.
+ * name, and the record is a u64. An entry of kind `patch` holds a patch (`base/record/patch.ts`) in place of a record.
+ * Its base is the result of the key's previous entry, which lies in a segment of the same memtable.
  */
 import { readU32, readU53, writeU32, writeU53, copyWords } from '@torc/base/bytes';
 
 export const ENTRY_HEADER_BYTES = 8;
 export const ENTRY_WHOLE = 1;
+export const ENTRY_PATCH = 2;
 export const ENTRY_STATE = 3;
 
 /**
@@ -66,6 +68,7 @@ export interface EntrySink {
   /** Called before the entries of each batch. */
   batch?(batch: number): void;
   record(change: number, bytes: Uint8Array, keyStart: number, recordStart: number, recordEnd: number): void;
+  patch(bytes: Uint8Array, keyStart: number, patchStart: number, patchEnd: number): void;
   state(name: number, value: number): void;
 }
 
@@ -91,6 +94,8 @@ export function readEntries(bytes: Uint8Array, start: number, end: number, count
       sink.state(bytes[keyStart] as number, readU53(bytes, recordStart));
     } else if (kind === ENTRY_WHOLE) {
       sink.record(change, bytes, keyStart, recordStart, recordEnd);
+    } else if (kind === ENTRY_PATCH && change === SAME_VALUES && recordEnd > recordStart) {
+      sink.patch(bytes, keyStart, recordStart, recordEnd);
     } else {
       return false;
     }

@@ -28,6 +28,12 @@ export const END_MARK_BYTES = 32;
 /** Version 1 checksums frames with CRC-32C. Version 2 uses XXH32, which is faster for large batches. */
 export const FILE_FORMAT_VERSION = 2;
 
+/**
+ * The version of a directory that may hold typed records and patches. It has the layout of version 2, and exists so
+ * that earlier releases refuse the directory.
+ */
+export const TYPED_FILE_VERSION = 3;
+
 /** 'TORCLOG1', 'TORCCKP1' and 'TORCMAN1', as two little-endian words each. */
 const MAGIC = {
   log: [0x43524f54, 0x31474f4c],
@@ -47,6 +53,8 @@ export const FRAME_END = 3;
 
 export interface FileHeader {
   readonly kind: FileKind;
+  /** Default: `FILE_FORMAT_VERSION`. */
+  readonly version?: number;
   /**
    * The number of this log segment or manifest. In a legacy checkpoint file, this field instead holds the number of the
    * first log segment whose data is not in the checkpoint.
@@ -79,7 +87,7 @@ export function encodeFileHeader(header: FileHeader, into: Uint8Array): number {
   const [low, high] = MAGIC[header.kind];
   writeU32(into, 0, low);
   writeU32(into, 4, high);
-  writeU32(into, 8, FILE_FORMAT_VERSION);
+  writeU32(into, 8, header.version ?? FILE_FORMAT_VERSION);
   writeU32(into, 12, header.number);
   writeU32(into, 16, header.nonceLow);
   writeU32(into, 20, header.nonceHigh);
@@ -100,7 +108,7 @@ export function decodeFileHeader(bytes: Uint8Array, kind: FileKind): ReadFileHea
     return 'the magic bytes are wrong: the file is damaged or is not the expected kind of Torc file';
   if (crc32c(bytes, 0, FILE_HEADER_BYTES - 4) !== seed) return 'the checksum of the file header is wrong';
   const version = readU32(bytes, 8);
-  if (version < 1 || version > FILE_FORMAT_VERSION) return `format version ${version} is not supported by this release`;
+  if (version < 1 || version > TYPED_FILE_VERSION) return `format version ${version} is not supported by this release`;
   return {
     kind,
     number: readU32(bytes, 12),

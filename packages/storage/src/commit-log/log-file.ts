@@ -9,7 +9,7 @@ import { DiskError } from '@torc/base/errors';
 import type { AppendMode, Disk, DiskFile } from '@torc/base/ports/disk';
 import type { Probe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
-import { encodeFileHeader, END_MARK_BYTES, FILE_HEADER_BYTES, FRAME_HEADER_BYTES, type FileHeader } from './frame.ts';
+import { encodeFileHeader, END_MARK_BYTES, FILE_FORMAT_VERSION, FILE_HEADER_BYTES, FRAME_HEADER_BYTES, type FileHeader } from './frame.ts';
 import { TEMPORARY_SUFFIX } from './names.ts';
 
 export interface FilePorts {
@@ -31,6 +31,7 @@ const ZEROS = new Uint8Array(512 * 1024);
 export class LogFile {
   readonly path: string;
   readonly number: number;
+  readonly version: number;
   readonly seed: number;
   readonly #file: DiskFile;
   /**
@@ -52,6 +53,7 @@ export class LogFile {
     this.#continueShortWrites = !ports.probe.planted('short-write-not-continued');
     this.path = path;
     this.number = header.number;
+    this.version = header.version ?? FILE_FORMAT_VERSION;
     this.#file = begin(ports, path + TEMPORARY_SUFFIX, over);
     const olderBytes = this.#file.sizeBytes();
     this.#allocatedBytes = olderBytes;

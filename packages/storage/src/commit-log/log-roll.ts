@@ -35,6 +35,7 @@ export class LogRoll {
   readonly #ports: RollPorts;
   readonly #old: LogFile;
   readonly #firstBatch: number;
+  readonly #version: number;
   readonly #hooks: RollHooks;
   readonly #ignoreSync: boolean;
   #isOldSynced = false;
@@ -42,10 +43,11 @@ export class LogRoll {
   #next: LogFile | undefined;
 
   /** `old` must receive no more writes. `firstBatch` is the batch number of the new segment's first frame. */
-  constructor(ports: RollPorts, old: LogFile, firstBatch: number, hooks: RollHooks) {
+  constructor(ports: RollPorts, old: LogFile, firstBatch: number, version: number, hooks: RollHooks) {
     this.#ports = ports;
     this.#old = old;
     this.#firstBatch = firstBatch;
+    this.#version = version;
     this.#hooks = hooks;
     this.#ignoreSync = ports.probe.planted('sync-result-ignored');
     this.number = old.number + 1;
@@ -127,6 +129,7 @@ export class LogRoll {
   #create(): LogFile {
     const header = {
       kind: 'log',
+      version: this.#version,
       number: this.number,
       previousBytes: this.#old.endBytes,
       firstBatch: this.#firstBatch,

@@ -12,6 +12,7 @@ import { DamageError } from '@torc/base/errors';
 import type { CleanEnd } from './clean-end.ts';
 import type { EntrySink } from './entry.ts';
 import {
+  FILE_FORMAT_VERSION,
   FILE_HEADER_BYTES,
   FRAME_CLOSED,
   FRAME_HEADER_BYTES,
@@ -60,6 +61,13 @@ interface Place {
   readonly frame: FrameFields;
 }
 
+/** Thrown by a sink of recovery, which then reports damage at the frame that holds the patch. */
+export class UnfitPatch extends Error {
+  constructor() {
+    super('a patch does not apply to the record that precedes it in the log');
+  }
+}
+
 export class LogRecovery {
   readonly #ports: FilePorts;
   readonly #policy: DamagePolicy;
@@ -72,6 +80,7 @@ export class LogRecovery {
   #batches = 0;
   #batchBytes = 0;
   #segments = 0;
+  #version = FILE_FORMAT_VERSION;
   #cutAt: CutPlace | undefined;
 
   constructor(ports: FilePorts, policy: DamagePolicy, sink: EntrySink) {
@@ -86,9 +95,11 @@ export class LogRecovery {
   /**
    * Replays the log segments from `firstSegment` on. Earlier segments are already covered by tables or a legacy
    * checkpoint. Segment `firstSegment` must exist, unless it is 0, which means that there is no earlier data.
-   * `cleanEnd` is where the log ended at the last clean shutdown.
+   * `cleanEnd` is where the log ended at the last clean shutdown. The new segment gets the format `version`, unless a
+   * replayed segment has a higher one.
    */
-  run(firstSegment: number, cleanEnd?: CleanEnd): RecoveredLog {
+  run(firstSegment: number, cleanEnd?: CleanEnd, version: number = FILE_FORMAT_VERSION): RecoveredLog {
+    this.#version = version;
     const numbers = logNumbers(this.#ports.disk.list('')).filter((number) => number >= firstSegment);
     const last = numbers.at(-1) ?? 0;
     // `cleanEnd` records where the log ended at the last clean shutdown. A startup that crashed since then may have
@@ -141,6 +152,7 @@ export class LogRecovery {
         const header = readFileHeader(this.#ports.disk, path, 'log');
         if (header.number !== number) throw new DamageError(path, 12, `the header belongs to segment ${header.number}`);
         headers.push(header);
+        this.#version = Math.max(this.#version, header.version);
       } catch (error) {
         if (!(error instanceof DamageError)) throw error;
         this.#policy.meet(error, { fromBytes: 0, toBytes: FILE_HEADER_BYTES });
@@ -260,7 +272,12 @@ export class LogRecovery {
   #deliver(reader: LogReader, offset: number, frame: FrameFields): void {
     if (frame.type === FRAME_CLOSED) return;
     this.#sink.batch?.(frame.batch);
-    reader.deliver(offset, frame, this.#sink);
+    try {
+      reader.deliver(offset, frame, this.#sink);
+    } catch (error) {
+      if (!(error instanceof UnfitPatch)) throw error;
+      throw new DamageError(reader.path, offset, error.message);
+    }
     this.#batches += 1;
     this.#batchBytes += frameBytes(frame.payloadBytes);
   }
@@ -274,7 +291,8 @@ export class LogRecovery {
     nextBatch = firstBatch,
     cutBytes = 0,
   ): RecoveredLog {
-    const file = LogFile.create(this.#ports, logName(number), { kind: 'log', number, previousBytes, firstBatch });
+    const header = { kind: 'log', version: this.#version, number, previousBytes, firstBatch } as const;
+    const file = LogFile.create(this.#ports, logName(number), header);
     for (const { offset, frame } of tail) {
       const bytes = (reader as LogReader).bytes.slice(offset, offset + frameBytes(frame.payloadBytes));
       sealFrame(bytes, 0, { ...frame, synced: FILE_HEADER_BYTES }, file.seed, this.#cover);

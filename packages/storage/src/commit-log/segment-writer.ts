@@ -52,6 +52,8 @@ export class SegmentWriter {
   #roll: LogRoll | undefined;
   /** Whether a rollover is pending because there was no space for the new segment. */
   #owesRoll = false;
+  /** The format version that the segment of the next batch must have. */
+  #version: number;
   #abandoned = false;
   #settled: Promise<void> = Promise.resolve();
 
@@ -59,6 +61,7 @@ export class SegmentWriter {
     this.#ports = ports;
     this.#sizes = sizes;
     this.#file = file;
+    this.#version = file.version;
     this.nextFrame = nextFrame;
     this.#syncedBytes = file.endBytes;
     this.#hooks = hooks;
@@ -98,8 +101,13 @@ export class SegmentWriter {
     return this.#roll !== undefined;
   }
 
+  /** Whether the next batch must wait for a new segment, which could not be created earlier or has a higher version. */
   get owesRoll(): boolean {
-    return this.#owesRoll;
+    return this.#owesRoll || (this.#file.version < this.#version && this.mayWrite);
+  }
+
+  raiseVersion(version: number): void {
+    this.#version = Math.max(this.#version, version);
   }
 
   get mayWrite(): boolean {
@@ -169,15 +177,17 @@ export class SegmentWriter {
 
   /** Synchronously completes a running or pending rollover. Returns whether the log is writable afterwards. */
   endRollNow(): boolean {
-    if (this.#owesRoll) return this.rollNow();
-    this.#roll?.now();
-    return this.mayWrite;
+    if (this.#roll !== undefined) {
+      this.#roll.now();
+      if (!this.mayWrite) return false;
+    }
+    return this.owesRoll ? this.rollNow() : this.mayWrite;
   }
 
   #begin(): LogRoll {
     const old = this.#file;
     this.#owesRoll = false;
-    this.#roll = new LogRoll(this.#ports, old, this.nextFrame, {
+    this.#roll = new LogRoll(this.#ports, old, this.nextFrame, this.#version, {
       oldSynced: () => {
         this.#syncedBytes = old.endBytes;
         this.#hooks.ended();

@@ -1,6 +1,7 @@
 /** Inspects one log segment offline, using the rules of recovery. Reports its frames, its entries and how it ends. */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
+import { Patch } from '@torc/base/record/patch';
 import type { CleanEnd } from '../commit-log/clean-end.ts';
 import type { EntrySink } from '../commit-log/entry.ts';
 import { FRAME_CLOSED, FRAME_ENTRIES } from '../commit-log/frame.ts';
@@ -32,6 +33,7 @@ export interface LogReport {
   readonly nextBatch: number;
   readonly frames: number;
   readonly whole: number;
+  /** Number of patches. */
   readonly parts: number;
   readonly states: number;
   /**
@@ -90,7 +92,7 @@ function inspect(reader: LogReader, number: number, options: LogOptions): LogRep
   });
   const { firstBatch, previousBytes } = header;
   const { endBytes, syncedBytes, nextBatch } = walk;
-  const { whole, states, malformed, shown } = seen;
+  const { whole, parts, states, malformed, shown } = seen;
   return {
     path,
     number,
@@ -100,7 +102,7 @@ function inspect(reader: LogReader, number: number, options: LogOptions): LogRep
     nextBatch,
     frames,
     whole,
-    parts: 0,
+    parts,
     states,
     endBytes,
     syncedBytes,
@@ -128,7 +130,9 @@ class SeenEntries implements EntrySink {
   readonly shown: ShownEntry[] = [];
   readonly malformed: { readonly offset: number; readonly detail: string }[] = [];
   whole = 0;
+  parts = 0;
   states = 0;
+  readonly #patch = new Patch();
   readonly #wanted: number;
 
   constructor(wanted: number) {
@@ -152,6 +156,15 @@ class SeenEntries implements EntrySink {
     if (typeof record === 'string') this.#note(recordStart, record);
     if (this.shown.length >= this.#wanted) return;
     this.shown.push(showEntry(keyStart, bytes.slice(keyStart, recordStart), bytes, [recordStart, recordEnd]));
+  }
+
+  patch(bytes: Uint8Array, keyStart: number, patchStart: number, patchEnd: number): void {
+    this.parts += 1;
+    if (patchStart - keyStart < KEY_PREFIX_BYTES) this.#note(keyStart, 'a key is too short');
+    if (!this.#patch.aim(bytes, patchStart, patchEnd).isWellFormed) this.#note(patchStart, 'a patch is malformed');
+    if (this.shown.length >= this.#wanted) return;
+    const key = bytes.slice(keyStart, patchStart);
+    this.shown.push({ offset: keyStart, kind: 'patch', key, recordBytes: patchEnd - patchStart });
   }
 
   state(): void {

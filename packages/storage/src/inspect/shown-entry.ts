@@ -5,11 +5,11 @@ import type { TorcRecord } from '@torc/base/record/record';
 
 export interface ShownEntry {
   readonly offset: number;
-  readonly kind: 'whole';
+  readonly kind: 'whole' | 'patch';
   /** The engine key, including its prefix. */
   readonly key: Uint8Array;
   readonly recordBytes: number;
-  /** Absent if the record cannot be decoded. `problem` then gives the reason. */
+  /** Absent for a patch, and if the record cannot be decoded. `problem` then gives the reason. */
   readonly record?: TorcRecord;
   readonly problem?: string;
 }

@@ -6,6 +6,7 @@
  * The merge and its open table stay in the worker between slices. If the worker has lost them, the job fails.
  */
 import { readU32, writeU32 } from '@torc/base/bytes';
+import { TYPED_RECORD_VERSION } from '@torc/base/record/codec';
 import { DamageError, DiskError, ExecutorError } from '@torc/base/errors';
 import { TableMerge } from '../compaction/merge-tables.ts';
 import type { KeyRange } from '../key.ts';
@@ -54,6 +55,8 @@ export interface ReceiveResult {
   readonly isOutputUsed: boolean;
   /** The finished tables, under their final names. Present only after the transfer's last message. */
   readonly metas?: readonly TableMeta[];
+  /** Whether the finished tables have a typed record. */
+  readonly hasTypes?: boolean;
 }
 
 export function encodeReceiveJob(job: ReceiveJob, slice: Uint8Array): Uint8Array {
@@ -103,6 +106,7 @@ class Reception {
   #job: ReceiveJob;
   #table: TableWriter | undefined;
   #skipsCodec = false;
+  #hasTypes = false;
 
   constructor(parts: TableParts, job: ReceiveJob, sources: number) {
     this.#parts = parts;
@@ -134,7 +138,7 @@ class Reception {
     if (!isDone) return { isOutputUsed };
     this.#finishTable();
     publishTables(disk, probe, this.#used);
-    return { isOutputUsed, metas: this.#metas };
+    return { isOutputUsed, metas: this.#metas, hasTypes: this.#hasTypes };
   }
 
   add(
@@ -146,6 +150,7 @@ class Reception {
     recordEnd: number,
   ): void {
     this.#table ??= this.#beginTable();
+    if (recordBytes[recordStart] === TYPED_RECORD_VERSION) this.#hasTypes = true;
     this.#table.skipsCodec = this.#skipsCodec;
     this.#table.add(keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd);
   }

@@ -38,6 +38,7 @@ export const SNAPSHOT_FRAME = 1;
 
 export class ManifestFile {
   readonly path: string;
+  readonly version: number;
   /** End offset of the snapshot frame. */
   readonly snapshotBytes: number;
   readonly #seed: number;
@@ -53,10 +54,11 @@ export class ManifestFile {
    */
   #head: Uint8Array;
 
-  private constructor(ports: FilePorts, path: string, contents: ManifestContents) {
+  private constructor(ports: FilePorts, path: string, contents: ManifestContents, version: number) {
     const number = manifestNumbers([path.slice(path.lastIndexOf('/') + 1)])[0];
     assert(number !== undefined, `${path} is not a manifest file name`);
     this.path = path;
+    this.version = version;
     this.#ports = ports;
     this.#continueShortWrites = !ports.probe.planted('short-write-not-continued');
     this.#syncDirectory = !ports.probe.planted('directory-not-synced');
@@ -64,6 +66,7 @@ export class ManifestFile {
     const items = writeEdit(writer, snapshotEdit(contents), contents);
     const header = {
       kind: 'manifest' as const,
+      version,
       number,
       nonceLow: ports.random.uint32(),
       nonceHigh: ports.random.uint32(),
@@ -87,8 +90,8 @@ export class ManifestFile {
   }
 
   /** Creates a manifest that is durable under its final name on return. On a full disk, no file is left behind. */
-  static make(ports: FilePorts, path: string, contents: ManifestContents): ManifestFile {
-    const file = new ManifestFile(ports, path, contents);
+  static make(ports: FilePorts, path: string, contents: ManifestContents, version: number): ManifestFile {
+    const file = new ManifestFile(ports, path, contents, version);
     try {
       file.#writeNow(file.#head);
       file.#file.syncNow();
@@ -105,8 +108,8 @@ export class ManifestFile {
    * Writes a new manifest asynchronously under a temporary name. Call `publishLater` afterwards to give it its final
    * name. If the disk is full, the partial file is deleted.
    */
-  static async prepareLater(ports: FilePorts, path: string, contents: ManifestContents): Promise<ManifestFile> {
-    const file = new ManifestFile(ports, path, contents);
+  static async prepareLater(ports: FilePorts, path: string, contents: ManifestContents, version: number): Promise<ManifestFile> {
+    const file = new ManifestFile(ports, path, contents, version);
     try {
       await file.#writeLater(file.#head);
     } catch (error) {

@@ -7,7 +7,7 @@
  * whose initial snapshot is intact, and skips damaged frames. It reports every manifest and frame that it skips.
  */
 import { DamageError } from '@torc/base/errors';
-import { FILE_HEADER_BYTES } from '../commit-log/frame.ts';
+import { FILE_FORMAT_VERSION, FILE_HEADER_BYTES } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
 import { manifestName, manifestNumbers } from '../commit-log/names.ts';
 import type { DamagePolicy, Gap } from '../commit-log/salvage.ts';
@@ -19,6 +19,8 @@ import { ManifestScan, type FramePlace } from './manifest-scan.ts';
 
 export interface RecoveredManifest {
   readonly contents: ManifestContents;
+  /** The format version for the directory's new manifests and log segments. */
+  readonly version: number;
   /** Numbers of the manifests found, ascending. Empty in a new directory. */
   readonly numbers: readonly number[];
   /** Number of edits after the snapshot. */
@@ -41,15 +43,15 @@ export function recoverManifest(ports: FilePorts, policy: DamagePolicy): Recover
   if (numbers.length === 0) {
     const secrets = ports.random.fork('hash keys');
     const contents = emptyContents({ hashKey0: secrets.uint32() | 0, hashKey1: secrets.uint32() | 0 });
-    return { contents, numbers, edits: 0, cutBytes: 0, sureFloor: 0, salvaged: false };
+    return { contents, version: FILE_FORMAT_VERSION, numbers, edits: 0, cutBytes: 0, sureFloor: 0, salvaged: false };
   }
   const gapsBefore = policy.gaps.length;
   let refusal: DamageError | undefined;
   for (const number of numbers.toReversed()) {
     try {
-      const { contents, edits, cutBytes, sureFloor } = new ManifestReplay(ports, policy, number);
+      const { contents, version, edits, cutBytes, sureFloor } = new ManifestReplay(ports, policy, number);
       const salvaged = policy.gaps.length > gapsBefore;
-      return { contents, numbers, edits, cutBytes, sureFloor: salvaged ? 0 : sureFloor, salvaged };
+      return { contents, version, numbers, edits, cutBytes, sureFloor: salvaged ? 0 : sureFloor, salvaged };
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
       refusal ??= error;
@@ -67,6 +69,7 @@ export function recoverManifest(ports: FilePorts, policy: DamagePolicy): Recover
  */
 class ManifestReplay {
   contents: ManifestContents;
+  readonly version: number;
   edits = 0;
   cutBytes = 0;
   sureFloor = 0;
@@ -82,6 +85,7 @@ class ManifestReplay {
     this.#policy = policy;
     const cutDamage = ports.probe.planted('damage-cut-as-tail');
     this.#scan = new ManifestScan(ports.disk, manifestName(number), cutDamage);
+    this.version = Math.max(this.#scan.version, FILE_FORMAT_VERSION);
     const [snapshot, ...places] = this.#scan.places as [FramePlace, ...FramePlace[]];
     const decoded = this.#scan.decode(snapshot);
     this.contents = this.#applied(emptyContents(decoded.hashKeys as HashKeys), decoded, snapshot);

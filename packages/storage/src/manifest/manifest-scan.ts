@@ -28,6 +28,7 @@ export interface FramePlace {
 export class ManifestScan {
   readonly path: string;
   readonly number: number;
+  readonly version: number;
   readonly fileBytes: number;
   /** The valid frames in order, starting with the snapshot and excluding the closing frame. */
   readonly places: readonly FramePlace[];
@@ -57,6 +58,7 @@ export class ManifestScan {
     if (header.firstBatch !== SNAPSHOT_FRAME)
       throw new DamageError(path, 0, 'the first frame is not the snapshot that a manifest must begin with');
     this.number = header.number;
+    this.version = header.version;
     this.fileBytes = bytes.length;
     const places: FramePlace[] = [];
     const walk = walkFrames(this.#reader, bytes.length, (offset, frame) => void places.push({ offset, frame }));

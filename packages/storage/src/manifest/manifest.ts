@@ -12,9 +12,11 @@
  * 4. The manifest permanently stops accepting edits after a failed sync. It also stops if a switch to a new file fails
  *    and it is unknown whether that file got its final name. A full disk does not stop it: the file then ends with its
  *    last complete frame, and later edits may succeed.
+ * 5. After `raiseVersion`, no edit is appended to a file of a lower format version.
  */
 import { assert } from '@torc/base/assert';
 import { DiskError, Refusal } from '@torc/base/errors';
+import { FILE_FORMAT_VERSION } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
 import type { CleanEnd } from '../commit-log/clean-end.ts';
 import { manifestName } from '../commit-log/names.ts';
@@ -36,6 +38,7 @@ export class Manifest {
   #contents: ManifestContents;
   #file: ManifestFile;
   #number: number;
+  #version: number;
   #rollAtBytes = 0;
   /** Numbers of obsolete manifests that have not been deleted yet. */
   #older: readonly number[];
@@ -52,7 +55,8 @@ export class Manifest {
     this.#contents = withCleanEnd(contents, undefined);
     this.#rollAboveBytes = rollAboveBytes;
     this.#number = (recovered.numbers.at(-1) ?? 0) + 1;
-    this.#file = ManifestFile.make(ports, manifestName(this.#number), this.#contents);
+    this.#version = recovered.version;
+    this.#file = ManifestFile.make(ports, manifestName(this.#number), this.#contents, this.#version);
     this.#planRoll();
     this.#older = recovered.numbers;
     if (recovered.salvaged) this.#keepAside();
@@ -86,6 +90,11 @@ export class Manifest {
     return this.#number;
   }
 
+  /** The format version that the manifest has, or is about to get. */
+  get version(): number {
+    return this.#version;
+  }
+
   get bytes(): number {
     return this.#file.endBytes;
   }
@@ -99,9 +108,21 @@ export class Manifest {
    * finished and their callers have resumed.
    */
   append(edit: VersionEdit | (() => VersionEdit)): Promise<void> {
+    return this.#enqueue(() => this.#appendNext(edit));
+  }
+
+  /** Switches to a file of this format version. If the disk is full, the next edit tries again. */
+  raiseVersion(version: number): Promise<void> {
+    this.#version = Math.max(this.#version, version);
+    return this.#enqueue(async () => {
+      if (this.#stopped === undefined && this.#file.version < this.#version) await this.#roll();
+    });
+  }
+
+  #enqueue(work: () => Promise<void>): Promise<void> {
     assert(!this.#isClosed, 'manifest: appended to after close');
     this.#pending += 1;
-    const done = this.#tail.then(() => this.#appendNext(edit));
+    const done = this.#tail.then(work);
     this.#tail = Promise.allSettled([done]).then(() => {
       this.#pending -= 1;
     });
@@ -140,7 +161,7 @@ export class Manifest {
     const number = this.#number + 1;
     let last: ManifestFile;
     try {
-      last = ManifestFile.make(this.#ports, manifestName(number), withCleanEnd(this.#contents, cleanEnd));
+      last = ManifestFile.make(this.#ports, manifestName(number), withCleanEnd(this.#contents, cleanEnd), this.#version);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.#ports.probe.reached('clean-end-not-stated');
@@ -163,7 +184,7 @@ export class Manifest {
     const edit = typeof given === 'function' ? given() : given;
     const contents = applyEdit(this.#contents, edit);
     const rolls = this.#file.endBytes > this.#rollAtBytes || this.#ports.probe.cruel('manifest-roll');
-    if (rolls) await this.#roll();
+    if (rolls || this.#file.version < this.#version) await this.#roll();
     await this.#write(edit);
     await this.#orStop(this.#file.sync());
     this.#contents = contents;
@@ -190,15 +211,19 @@ export class Manifest {
     }
   }
 
-  /** Switches to a new file that starts with a snapshot. If there is no space for it, the old file stays in use. */
+  /**
+   * Switches to a new file that starts with a snapshot. If there is no space for it, the old file stays in use, unless
+   * its version is too low.
+   */
   async #roll(): Promise<void> {
     const number = this.#number + 1;
     let next: ManifestFile;
     try {
-      next = await ManifestFile.prepareLater(this.#ports, manifestName(number), this.#contents);
+      next = await ManifestFile.prepareLater(this.#ports, manifestName(number), this.#contents, this.#version);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       if (error.code !== 'full') throw this.#stop(error);
+      if (this.#file.version < this.#version) throw error;
       this.#rollAtBytes = this.#file.endBytes + this.#rollAboveBytes;
       this.#ports.probe.reached('manifest-roll-put-off');
       return;
@@ -257,8 +282,8 @@ export class Manifest {
 }
 
 /** Writes a manifest for a checkpoint in another directory. Resolves when it is durable. */
-export async function writeSnapshotManifest(ports: FilePorts, path: string, contents: ManifestContents): Promise<void> {
-  const file = await ManifestFile.prepareLater(ports, path, contents);
+export async function writeSnapshotManifest(ports: FilePorts, path: string, contents: ManifestContents, version: number = FILE_FORMAT_VERSION): Promise<void> {
+  const file = await ManifestFile.prepareLater(ports, path, contents, version);
   await file.publishLater();
   file.close();
 }

@@ -3,9 +3,12 @@
  *
  *     u32  address (ref) of the older entry that this one replaced, 0 for none
  *     u32  low 32 bits of the number of the log batch that last wrote this entry
- *     u32  length of the engine key, with flags in the top four bits
+ *     u32  length of the engine key (24 bits) | room << 24 | dead << 31
  *     u32  length of the record
  *     engine key, record
+ *
+ * A nonzero `room` is the space reserved for the record, in units of `ROOM_UNIT_BYTES`. It lets patches change the
+ * record's length in place.
  *
  * Both the memtable and the flush job depend on this layout. The flush job scans the memtable's memory directly, in a
  * worker thread.
@@ -14,7 +17,10 @@ import { readU32 } from '@torc/base/bytes';
 import { paddedBytes } from './arena.ts';
 
 export const ENTRY_HEAD_BYTES = 16;
-export const KEY_LENGTH_MASK = 0x0fffffff;
+export const KEY_LENGTH_MASK = 0x00ffffff;
+
+export const ROOM_UNIT_BYTES = 64;
+const ROOM_MASK = 0x7f;
 
 /** Flag in the top byte of the key length: the entry was replaced or rolled back. */
 export const DEAD_BIT = 0x80;
@@ -28,7 +34,13 @@ export function entryRecordBytes(bytes: Uint8Array, at: number): number {
 }
 
 export function entryBytes(bytes: Uint8Array, at: number): number {
-  return paddedBytes(ENTRY_HEAD_BYTES + entryKeyBytes(bytes, at) + entryRecordBytes(bytes, at));
+  const recordBytes = entryRoomBytes(bytes, at) || entryRecordBytes(bytes, at);
+  return paddedBytes(ENTRY_HEAD_BYTES + entryKeyBytes(bytes, at) + recordBytes);
+}
+
+/** Returns the space reserved for the record, or 0 if it has no spare room. */
+export function entryRoomBytes(bytes: Uint8Array, at: number): number {
+  return ((bytes[at + 11] as number) & ROOM_MASK) * ROOM_UNIT_BYTES;
 }
 
 /**

@@ -9,7 +9,7 @@
  *
  * Invariants:
  * 1. An entry is overwritten in place only if all of the following hold:
- *    - The new record has the same padded size as the old one.
+ *    - The new record has the same padded size as the old one, or is made by a patch that fits into the entry's room.
  *    - No snapshot can read the entry: it was written by a log batch newer than `protectedBatch`.
  *    - The write can be undone (`BatchUndo`): the old record has been copied, or is in the commit log.
  * 2. A replaced entry stays in the arena, and the entry that replaced it links to it. A snapshot follows these links to
@@ -19,6 +19,9 @@
 import { assert } from '@torc/base/assert';
 import { copyBytes, copyWords, equalBytes } from '@torc/base/bytes';
 import { isTombstoneIn, siblingCountIn, winnerExpiresIn } from '@torc/base/record/in-place';
+import { MAX_PATCHED_BYTES, type Patch } from '@torc/base/record/patch';
+import { winnerType } from '@torc/base/record/single';
+import { PAGE } from '@torc/base/record/value-type';
 import type { PendingBatches } from '../commit-log/pending-batches.ts';
 import { keyHash } from '../key-hash.ts';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
@@ -26,10 +29,16 @@ import { Arena, chunkOf, offsetOf, paddedBytes, prefetch } from './arena.ts';
 import { BatchUndo, type Undoable } from './batch-undo.ts';
 import { BucketParts, MEMTABLE_PARTS } from './bucket-parts.ts';
 import type { ChunkPool } from './chunk-pool.ts';
-import { DEAD_BIT, ENTRY_HEAD_BYTES, entryHasKey, KEY_LENGTH_MASK } from './entry-layout.ts';
+import { DEAD_BIT, ENTRY_HEAD_BYTES, entryBytes, entryHasKey, entryRoomBytes, KEY_LENGTH_MASK, ROOM_UNIT_BYTES } from './entry-layout.ts';
 import { RefTable } from './ref-table.ts';
 
 const TABLE_BITS = 6;
+
+/** The room of a patched page is a multiple of this: a full leaf of the default size, with its record header. */
+const PAGE_ROOM_BYTES = 1088;
+
+/** The most spare room that a patched head gets. */
+const HEAD_SPARE_BYTES = 512;
 
 /** Maximum number of keys per call to `fetch`. */
 export const FETCH_KEYS = 64;
@@ -254,7 +263,6 @@ export class Memtable implements Undoable {
     // An entry that was overwritten in place is already in the index.
     if (ref === found) return;
     words.setUint32(offset + 4, batch, true);
-    words.setUint8(offset + 11, words.getUint8(offset + 11) & 0x0f);
     this.#beginUndo(batch >>> 0);
     this.#undo.linked(ref);
     const table = this.#tableOf(key.position);
@@ -266,6 +274,33 @@ export class Memtable implements Undoable {
     }
     table.replace(table.placeOf(this.hashOf(key), found), ref);
     this.#markDead(found, true);
+  }
+
+  /**
+   * Applies a patch to the key's newest entry, `found`. `patch.fits` must just have accepted that entry's record.
+   * Returns the entry of the result, which is a new one with spare room if the record could not be changed in place.
+   */
+  patch(key: EngineKey, found: number, patch: Patch, batch: number): number {
+    const bytes = this.#arena.bytesOf(found);
+    const words = this.#arena.wordsOf(found);
+    const at = offsetOf(found);
+    const oldBytes = words.getInt32(at + 12, true);
+    const recordAt = at + ENTRY_HEAD_BYTES + KEY_PREFIX_BYTES + key.end - key.start;
+    const { peakBytes, sizeBytes } = patch;
+    const fits = peakBytes <= entryRoomBytes(bytes, at) || (peakBytes === oldBytes && sizeBytes === oldBytes);
+    if (fits && this.#beginRewrite(found, words, at, sizeBytes, batch >>> 0)) {
+      patch.applyTo(words, recordAt);
+      return found;
+    }
+    const roomBytes = roomFor(peakBytes, winnerType(bytes, recordAt) === PAGE);
+    const ref = this.stage(key, found, roomBytes, batch, false);
+    const into = this.#arena.wordsOf(ref);
+    into.setUint8(offsetOf(ref) + 11, roomBytes / ROOM_UNIT_BYTES);
+    into.setUint32(offsetOf(ref) + 12, sizeBytes, true);
+    copyWords(words, recordAt, recordAt + oldBytes, into, this.recordAt(ref));
+    patch.applyTo(into, this.recordAt(ref));
+    this.publish(ref, key, found, batch);
+    return ref;
   }
 
   /** Discards the undo log. Recovery calls this, because writes replayed from the commit log are never rolled back. */
@@ -356,18 +391,23 @@ export class Memtable implements Undoable {
    * padded size, or if a snapshot can see the entry (invariant 1).
    */
   #claim(ref: number, words: DataView, at: number, recordBytes: number, batch: number): boolean {
-    const before = words.getUint32(at + 4, true);
-    const lengthAndFlags = words.getInt32(at + 8, true);
     const oldBytes = words.getInt32(at + 12, true);
-    const fixed = ENTRY_HEAD_BYTES + (lengthAndFlags & KEY_LENGTH_MASK);
+    const fixed = ENTRY_HEAD_BYTES + (words.getInt32(at + 8, true) & KEY_LENGTH_MASK);
     if (recordBytes !== oldBytes && paddedBytes(fixed + recordBytes) !== paddedBytes(fixed + oldBytes)) return false;
+    return this.#beginRewrite(ref, words, at, recordBytes, batch);
+  }
+
+  /** Like `#claim`, for a record that is known to fit. */
+  #beginRewrite(ref: number, words: DataView, at: number, recordBytes: number, batch: number): boolean {
+    const before = words.getUint32(at + 4, true);
     if (this.#protectedBatch >= 0 && !isAbove(before, this.#protectedBatch)) return false;
     // Record the entry's old state in the undo log, so that this overwrite can be rolled back. This is needed only for
     // the first write to the entry in each log batch, because a rollback undoes the whole batch.
     if (before !== batch || this.#undoBatch !== batch) {
       this.#beginUndo(batch);
+      const oldBytes = words.getInt32(at + 12, true);
       if (!this.savesReplaced) this.#undo.rewritesLogged(ref, before, oldBytes);
-      else this.#undo.rewrites(ref, before, this.bytesOf(ref).subarray(at + fixed, at + fixed + oldBytes));
+      else this.#undo.rewrites(ref, before, this.bytesOf(ref).subarray(this.recordAt(ref)).subarray(0, oldBytes));
     }
     words.setUint32(at + 4, batch, true);
     words.setInt32(at + 12, recordBytes, true);
@@ -384,8 +424,8 @@ export class Memtable implements Undoable {
     const bytes = this.#arena.bytesOf(ref);
     const at = offsetOf(ref) + 11;
     bytes[at] = dead ? (bytes[at] as number) | DEAD_BIT : (bytes[at] as number) & ~DEAD_BIT;
-    const entryBytes = paddedBytes(this.recordAt(ref) - offsetOf(ref) + this.recordBytes(ref));
-    this.#deadBytes += dead ? entryBytes : -entryBytes;
+    const sizeBytes = entryBytes(bytes, offsetOf(ref));
+    this.#deadBytes += dead ? sizeBytes : -sizeBytes;
   }
 
   #tableOf(position: number): RefTable {
@@ -421,6 +461,16 @@ export class Memtable implements Undoable {
     if (words.getUint16(offset + ENTRY_HEAD_BYTES) !== key.bucket) return false;
     return equalBytes(bytes, keyStart, keyStart + keyBytes, key.bytes, key.start, key.end);
   }
+}
+
+/**
+ * Returns the room for a record that a patch has outgrown. A page tends to grow until it is split, so it gets that much
+ * at once. Many collections stay small, so a head's room only doubles.
+ */
+function roomFor(peakBytes: number, isPage: boolean): number {
+  const wantedBytes = isPage ? peakBytes : peakBytes + Math.min(peakBytes, HEAD_SPARE_BYTES);
+  const stepBytes = isPage ? PAGE_ROOM_BYTES : ROOM_UNIT_BYTES;
+  return Math.min(Math.ceil(wantedBytes / stepBytes) * stepBytes, MAX_PATCHED_BYTES);
 }
 
 /**

@@ -72,7 +72,8 @@ export class RangeImport {
    * pooled buffer (`SliceRooms`), the caller may release that buffer afterwards.
    */
   async take(slice: Uint8Array): Promise<boolean> {
-    const { isOutputUsed, metas } = await this.#run(this.#step, slice);
+    const { isOutputUsed, metas, hasTypes } = await this.#run(this.#step, slice);
+    if (hasTypes === true) this.#engine.allowTypes();
     this.#step = 'next';
     if (isOutputUsed) this.#output = this.#nextOutput();
     this.#metas = metas;

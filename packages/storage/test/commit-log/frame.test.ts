@@ -136,6 +136,10 @@ test('a frame read with the seed of another file, or past the end of the bytes, 
 class Told implements EntrySink {
   readonly lines: string[] = [];
 
+  patch(bytes: Uint8Array, keyStart: number, start: number, end: number): void {
+    this.lines.push(`patch ${text(bytes, keyStart, start)}=${text(bytes, start, end)}`);
+  }
+
   record(change: number, bytes: Uint8Array, keyStart: number, recordStart: number, end: number): void {
     this.lines.push(`${change} ${text(bytes, keyStart, recordStart)}=${text(bytes, recordStart, end)}`);
   }

@@ -20,6 +20,10 @@ import { Events, World } from './world.ts';
 export class Collected implements EntrySink {
   readonly lines: string[] = [];
 
+  patch(): void {
+    throw new Error('these tests write no patches');
+  }
+
   record(_change: number, bytes: Uint8Array, keyStart: number, recordStart: number, recordEnd: number): void {
     this.lines.push(`${text(bytes.subarray(keyStart, recordStart))}=${text(bytes.subarray(recordStart, recordEnd))}`);
   }

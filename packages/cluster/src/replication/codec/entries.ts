@@ -112,6 +112,13 @@ export function unpack({ index, changes }: Entries): Entry[] {
   return entries;
 }
 
+/** Returns the partition of the entry that contains this offset of `changes`. */
+export function partitionAt({ index }: Entries, offset: number): number {
+  let at = 0;
+  while (readU32(index, at + 4) <= offset) at += INDEX_BYTES;
+  return readU32(index, at);
+}
+
 export function pack(entries: readonly Entry[]): Entries {
   const writer = new EntriesWriter();
   for (const { partition, changes } of entries) writer.add(partition, rangeOf(changes));

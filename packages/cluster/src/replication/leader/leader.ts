@@ -5,7 +5,7 @@
  * 1. The log entries of one event-loop turn form one append, or several if they are large. Appends are numbered in a
  *    single sequence for all partitions and followers.
  * 2. A lagging follower receives a partition's new entries from the moment that it is sent a catch-up message or the
- *    first chunk of a full copy.
+ *    first chunk of a full copy. Until the catch-up message, they have whole records instead of patches.
  * 3. An append is sent before it is on the local disk, so that the leader and its followers sync in parallel. Sending
  *    to followers that are not needed for a majority may be delayed (`deferrals.ts`).
  * 4. When the leader steps down in a partition, it says so in its next append to each follower. Otherwise the follower
@@ -188,9 +188,11 @@ export class Leader {
     const { options } = this.#context;
     const { messageBytes } = options;
     assert(group !== undefined, 'I7: a led partition is in a commit group');
-    assert(end - start <= messageBytes, 'the changes of one command fit into an append');
+    const whole = this.#hasJoiningFollower(state) ? this.#context.copies.withoutPatches(changes) : changes;
+    const sizeBytes = whole.end - whole.start;
+    assert(sizeBytes <= messageBytes, 'the changes of one command fit into an append');
     const kept = reply.length > LEADER_LIMITS.replyBytes ? NO_REPLY : reply;
-    this.#makeRoom(messageBytes - (end - start) - kept.length);
+    this.#makeRoom(messageBytes - sizeBytes - kept.length);
     const number = this.openAppend();
     this.#isDirty = true;
     if (isCommitted(state, state.touched) && state.waits.length === 0) state.waitingSinceMs = this.#context.nowMs;
@@ -204,8 +206,16 @@ export class Leader {
     const request = id && { partition, id, reply: kept };
     if (request !== undefined) replica.logRequest(request, { term, number }, this.#context.stamp(), options);
     this.#context.replyBudget.added(kept.length);
-    for (const stream of state.streams) if (stream.carries(partition)) stream.addEntry(partition, changes, request);
+    for (const stream of state.streams) {
+      if (!stream.carries(partition)) continue;
+      stream.addEntry(partition, whole !== changes && stream.isSendingPieces(partition) ? whole : changes, request);
+    }
     return number;
+  }
+
+  #hasJoiningFollower({ partition, streams }: LeaderState): boolean {
+    if (this.#streams.lagging.size === 0 || this.#context.flaws.patchesBeforeJoin) return false;
+    return streams.some((stream) => stream.isSendingPieces(partition));
   }
 
   /**

@@ -282,6 +282,11 @@ export class OutgoingStream {
     return this.#carried.get(partition) === true;
   }
 
+  /** Whether the follower gets the partition's entries, but may lack the records that they change. */
+  isSendingPieces(partition: number): boolean {
+    return this.#lagging.size > 0 && this.#progress.get(partition)?.phase === 'sending-pieces';
+  }
+
   /** Records an acknowledgement, and returns the partitions in which the follower has thereby become caught up. */
   ack(number: number, sentMs: number): readonly number[] {
     this.acked = Math.max(this.acked, number);

@@ -10,7 +10,7 @@
 import { readU32 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { ByteWriter } from '@torc/base/byte-writer';
-import { ENTRY_HEADER_BYTES, ENTRY_WHOLE, SAME_VALUES, writeEntryHeader } from '@torc/storage/commit-log/entry';
+import { ENTRY_HEADER_BYTES, ENTRY_PATCH, ENTRY_WHOLE, SAME_VALUES, writeEntryHeader } from '@torc/storage/commit-log/entry';
 import type { KeyRange } from '@torc/storage/key';
 
 /**
@@ -32,6 +32,8 @@ export class ChangeReader {
    */
   end = 0;
   isRange = false;
+  /** Whether the entry has a patch in place of a record. Only the log entries of a command can. */
+  isPatch = false;
   /**
    * The entry's effect on the count of stored values: -1, 0 or 1. It is known only for entries that come from a commit
    * log.
@@ -51,7 +53,9 @@ export class ChangeReader {
     if (at === bytes.length) return false;
     if (at + ENTRY_HEADER_BYTES > bytes.length) throw new CodecError('truncated entry in a list of changes');
     const head = readU32(bytes, at);
-    this.isRange = ((head >>> 24) & 0x0f) === RANGE;
+    const kind = (head >>> 24) & 0x0f;
+    this.isRange = kind === RANGE;
+    this.isPatch = kind === ENTRY_PATCH;
     this.change = head >>> 28;
     this.keyStart = at + ENTRY_HEADER_BYTES;
     this.keyEnd = this.keyStart + (head & 0xffffff);

@@ -89,6 +89,11 @@ class HistoryReader implements EntrySink {
     else if (mark !== undefined) this.#onPartitionMark(mark.kind, mark.value);
   }
 
+  patch(bytes: Uint8Array, keyStart: number, patchStart: number, patchEnd: number): void {
+    const partition = this.#partitions.ofKey(bytes, keyStart);
+    if (partition !== undefined) this.histories.get(partition)?.add(bytes, keyStart, patchStart, patchEnd);
+  }
+
   state(): void {}
 
   #onBookmark(value: Uint8Array): void {

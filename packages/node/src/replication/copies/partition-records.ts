@@ -16,6 +16,7 @@ import { ChangeReader, ChangeWriter, keyList, keysIn, keyText, rangesIn } from '
 import type { Loads } from './loads.ts';
 import { unlessDamaged } from './mark-records.ts';
 import { PAGE_BYTES, PageWalk } from './page-walk.ts';
+import type { ReceivedPatches } from './received-patches.ts';
 import { eachRecordNow } from './record-scan.ts';
 
 /** Number of keys loaded at once when a page needs the disk. It is small because records may be large. */
@@ -25,18 +26,21 @@ export class PartitionRecords {
   readonly #ahead = Array.from({ length: FETCH_KEYS }, () => new EngineKey());
   readonly #engine: Engine;
   readonly #putter: RecordPutter;
+  readonly #patches: ReceivedPatches;
   readonly #loads: Loads;
   readonly #key = new EngineKey();
   readonly #view = new RecordView();
 
-  constructor(engine: Engine, putter: RecordPutter, loads: Loads) {
+  constructor(engine: Engine, putter: RecordPutter, patches: ReceivedPatches, loads: Loads) {
+    this.#patches = patches;
     this.#engine = engine;
     this.#putter = putter;
     this.#loads = loads;
   }
 
   /**
-   * Applies a list of changes. Returns false if a damaged block stopped it part-way.
+   * Applies a list of changes. Returns false if a damaged block stopped it part-way. A patch that does not apply is
+   * skipped, and noted in `ReceivedPatches.unfit`.
    *
    * Set `isCaughtUp` if the changes come from the log of an identical replica. Each change then states its effect on
    * the count of stored values, so the old record need not be read to update that count.
@@ -61,6 +65,7 @@ export class PartitionRecords {
         const key = this.#ahead[i] as EngineKey;
         if (reader.isRange) continue;
         if (reader.isAbsent) this.#putter.putAbsent(key);
+        else if (reader.isPatch) this.#patches.put(key, changes, keyEnd, end);
         else this.#putter.put(key, changes, keyEnd, end, isCaughtUp ? reader.change : undefined);
       }
     }
@@ -112,6 +117,22 @@ export class PartitionRecords {
           new RecordView(),
         ),
     );
+  }
+
+  /**
+   * Replaces the patches among a command's log entries with the records that they produced. Call it before the next
+   * command runs. The records have just been written, so they are in memory.
+   */
+  withoutPatches(changes: Changes): Changes {
+    const writer = new ChangeWriter(changes.length);
+    const reader = new ChangeReader(changes);
+    this.#engine.withLoaded(() => {
+      for (let at = 0; reader.next(); at = reader.end) {
+        if (reader.isPatch) this.#writeValue(changes.subarray(reader.keyStart, reader.keyEnd), writer);
+        else writer.list(changes.subarray(at, reader.end));
+      }
+    });
+    return writer.written;
   }
 
   /** Like `valuesOf`, but blocks on the disk. */

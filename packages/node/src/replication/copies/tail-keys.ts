@@ -76,5 +76,9 @@ export class TailKeys implements EntrySink {
     this.add(bytes, this.#batch, keyStart, recordStart);
   }
 
+  patch(bytes: Uint8Array, keyStart: number, patchStart: number): void {
+    this.add(bytes, this.#batch, keyStart, patchStart);
+  }
+
   state(): void {}
 }

@@ -19,6 +19,7 @@ import { FROM_ACTIVE, RecordView } from '@torc/storage/read/record-view';
 import { ABSENT } from '../absent-record.ts';
 import type { RunningCommand } from '../running-command.ts';
 import { PageKey } from './page-key.ts';
+import type { Patcher } from './patcher.ts';
 
 /** A buffered change of one page. */
 export interface PageWrite {
@@ -39,6 +40,7 @@ export class StoredPages {
   freedCount = 0;
   readonly #engine: Engine;
   readonly #running: RunningCommand;
+  readonly #patcher: Patcher;
   readonly #key = new PageKey();
   readonly #view = new RecordView();
   readonly #version: BlindVersion;
@@ -47,7 +49,8 @@ export class StoredPages {
   /** Whether the lookup of the page in `#key` has thrown. */
   #hasMissed = false;
 
-  constructor(engine: Engine, running: RunningCommand, actor: number) {
+  constructor(engine: Engine, running: RunningCommand, patcher: Patcher, actor: number) {
+    this.#patcher = patcher;
     this.#engine = engine;
     this.#running = running;
     this.#version = {
@@ -122,9 +125,10 @@ export class StoredPages {
       this.freedCount += 1;
       return this.#publish(ref, key, REMOVES_VALUE);
     }
-    const content = draft.content();
     const version = this.#version;
     version.stamp = stamp;
+    if (view.ref !== 0 && this.#patcher.write(key, view.ref, draft, version)) return;
+    const content = draft.content();
     version.valueBytes = content.end - content.start;
     // A draft without splices still points at its base, which may be this very entry. It is then copied onto itself.
     const ref = engine.stage(key, view, blindRecordBytes(1, version), true);

@@ -1,0 +1,78 @@
+/**
+ * Applies the leader's patches on a follower.
+ *
+ * The follower freezes its memtables at other times than the leader, so a patch's base may lie outside its active
+ * memtable. The result is then logged whole. Such a base was written recently, and is nearly always in a frozen or kept
+ * memtable. Only after a restart or a table transfer does it take a disk read, which blocks.
+ */
+import { copyBytes, wordsOf } from '@torc/base/bytes';
+import { DamageError, DiskError } from '@torc/base/errors';
+import type { Probe } from '@torc/base/ports/probe';
+import { MAX_PATCHED_BYTES, Patch } from '@torc/base/record/patch';
+import { SAME_VALUES } from '@torc/storage/commit-log/entry';
+import type { Engine } from '@torc/storage/engine';
+import type { EngineKey } from '@torc/storage/key';
+import { RecordView } from '@torc/storage/read/record-view';
+import type { RecordPutter } from '../../store/record-putter.ts';
+
+export class ReceivedPatches {
+  /** The offsets of the patches that did not apply, in their list of changes. The caller empties this list. */
+  readonly unfit: number[] = [];
+  readonly #engine: Engine;
+  readonly #putter: RecordPutter;
+  readonly #probe: Probe;
+  readonly #patch: Patch;
+  readonly #view = new RecordView();
+  readonly #record = new Uint8Array(MAX_PATCHED_BYTES);
+  readonly #words = wordsOf(this.#record);
+  readonly #logsFirstPatch: boolean;
+
+  constructor(engine: Engine, putter: RecordPutter, probe: Probe) {
+    this.#engine = engine;
+    this.#putter = putter;
+    this.#probe = probe;
+    this.#patch = new Patch(probe.planted('patch-ignores-base'));
+    this.#logsFirstPatch = probe.planted('patch-first-in-memtable');
+  }
+
+  /** Applies the patch `changes[start, end)`. Call it inside `Engine.withLoaded`. */
+  put(key: EngineKey, changes: Uint8Array, start: number, end: number): void {
+    const patch = this.#patch.aim(changes, start, end);
+    const ref = this.#engine.memtable.find(key);
+    if (ref === 0 ? this.#putWhole(key, patch) : this.#engine.patch(key, ref, patch)) return;
+    this.#probe.reached('follower: a patch does not apply');
+    this.unfit.push(start);
+  }
+
+  #putWhole(key: EngineKey, patch: Patch): boolean {
+    const baseBytes = this.#readBase(key);
+    if (baseBytes === 0 || !patch.fits(this.#words, 0, baseBytes)) return false;
+    this.#probe.reached('follower: a patch is logged whole');
+    if (this.#logsFirstPatch) return this.#patchUnloggedBase(key, patch, baseBytes);
+    patch.applyTo(this.#words, 0);
+    this.#putter.put(key, this.#record, 0, patch.sizeBytes, SAME_VALUES);
+    return true;
+  }
+
+  /** Copies the key's record, and returns its size. Returns 0 if it is missing, unreadable or too large for a base. */
+  #readBase(key: EngineKey): number {
+    const view = this.#view;
+    try {
+      if (!this.#engine.readForWrite(key, view) || view.end - view.start > MAX_PATCHED_BYTES) return 0;
+    } catch (error) {
+      if (error instanceof DamageError || error instanceof DiskError) return 0;
+      throw error;
+    }
+    copyBytes(view.bytes, view.start, view.end, this.#record, 0);
+    return view.end - view.start;
+  }
+
+  /** A planted bug: the patch becomes the key's first log entry in this memtable. */
+  #patchUnloggedBase(key: EngineKey, patch: Patch, baseBytes: number): boolean {
+    const { memtable, openBatch } = this.#engine;
+    const ref = memtable.stage(key, 0, baseBytes, openBatch, false);
+    copyBytes(this.#record, 0, baseBytes, memtable.bytesOf(ref), memtable.recordAt(ref));
+    memtable.publish(ref, key, 0, openBatch);
+    return this.#engine.patch(key, ref, patch);
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * Stores the draft of a head or page as a patch: the record is changed in place in the memtable, and only the splices
+ * are logged. The draft is never assembled.
+ *
+ * A patch is used only if the draft's base is the very record that the active memtable holds. The first change of a
+ * record in each memtable is therefore logged whole.
+ */
+import { MAX_PATCHED_BYTES, PATCH_HEAD_BYTES, Patch, writePatchHead } from '@torc/base/record/patch';
+import type { BlindVersion } from '@torc/base/record/single';
+import type { Draft } from '@torc/collections/pages/draft';
+import type { Engine } from '@torc/storage/engine';
+import type { EngineKey } from '@torc/storage/key';
+import type { RunningCommand } from '../running-command.ts';
+
+export class Patcher {
+  readonly #engine: Engine;
+  readonly #running: RunningCommand;
+  readonly #patch = new Patch().aim(new Uint8Array(MAX_PATCHED_BYTES), 0, 0);
+
+  constructor(engine: Engine, running: RunningCommand) {
+    this.#engine = engine;
+    this.#running = running;
+  }
+
+  /**
+   * Makes `draft` the key's next version, which must keep the stored type and expiry. `ref` is the key's entry in the
+   * active memtable. Returns false, and changes nothing, if the record must be written whole.
+   */
+  write(key: EngineKey, ref: number, draft: Draft, version: BlindVersion): boolean {
+    const { memtable } = this.#engine;
+    const { base } = draft;
+    const words = memtable.wordsOf(ref);
+    const at = memtable.recordAt(ref);
+    const recordBytes = memtable.recordBytes(ref);
+    const valueBytes = words.getInt32(at + 8, true);
+    const isStored = base.words === words && base.end === at + recordBytes && base.length === valueBytes;
+    if (!isStored || words.getUint32(at + 12, true) !== version.actor) return false;
+    const newBytes = recordBytes - valueBytes + draft.sizeBytes;
+    if (PATCH_HEAD_BYTES + draft.spliceBytes >= Math.min(newBytes, MAX_PATCHED_BYTES)) return false;
+    const patch = this.#patch;
+    writePatchHead(patch.words, words, at, version);
+    patch.end = draft.writeSplices(patch.words, PATCH_HEAD_BYTES);
+    if (!this.#engine.patch(key, ref, patch)) return false;
+    // Followers that are catching up get the whole record, so that size counts towards the command's limit.
+    if (this.#running.isOn) this.#running.wrote(key.end - key.start + newBytes);
+    return true;
+  }
+}
