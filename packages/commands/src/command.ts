@@ -297,6 +297,11 @@ export interface AccessTraits {
    */
   readonly everyKeyAccess?: number | undefined;
   /**
+   * Returns `undefined` unless the call reads keys whose names depend on stored data. Such a call needs read access to
+   * every key, and the result is the error reply for a user who lacks it.
+   */
+  readonly patternRefusal?: ((args: CommandArgs) => string | undefined) | undefined;
+  /**
    * The databases that a call accesses. Default: the selected one, `db`, for reads and commands with keys; else none.
    */
   readonly databases?: ((args: CommandArgs, db: number) => readonly number[] | 'all') | undefined;

@@ -35,6 +35,7 @@ import { SET_ALGEBRA_ROWS } from './sets/algebra.ts';
 import { SADD_ROWS } from './sets/sadd.ts';
 import { SMEMBERS_ROWS } from './sets/smembers.ts';
 import { SORTED_SET_ROWS } from './sorted-sets/sorted-set-rows.ts';
+import { SORT_ROWS } from './sort/sort.ts';
 import { COUNTER_ROWS } from './strings/counter.ts';
 import { DELEX_ROWS } from './strings/delex.ts';
 import { GET_ROWS } from './strings/get.ts';
@@ -55,7 +56,7 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...family('set', [...SADD_ROWS, ...SET_ALGEBRA_ROWS, ...SMEMBERS_ROWS]),
   ...family('bitmap', [...BIT_ROWS, ...BITFIELD_ROWS, bitop]),
   ...family('generic', [...DEL_ROWS, ...EXPIRE_ROWS, ...RENAME_ROWS, ...TTL_ROWS, object]),
-  ...family('generic', [...FLUSH_ROWS, ...KEYS_ROWS, scan, swapdb]),
+  ...family('generic', [...FLUSH_ROWS, ...KEYS_ROWS, ...SORT_ROWS, scan, swapdb]),
   ...family('list', LIST_ROWS),
   ...family('sorted-set', SORTED_SET_ROWS),
   ...family('geo', [...GEOADD_ROWS, ...GEOSEARCH_ROWS]),

@@ -48,6 +48,8 @@ function refusalOf(call: Call, command: Command, db: number): string | undefined
   if (session.account === undefined) return 'NOAUTH Authentication required.';
   const denial = loggedDenial(call, session.account, command, db);
   if (denial === undefined) return undefined;
+  const lacksEveryKey = denial.reason === 'key' && denial.key === undefined;
+  if (lacksEveryKey && command.patternRefusal !== undefined) return command.patternRefusal(args);
   const needs = new CommandNeeds(command, args, db);
   const isNamed = denial.reason === 'channel' || (denial.reason === 'key' && denial.key !== undefined);
   const what = isNamed ? `access one of the ${denial.reason}s used as arguments` : deniedDeed(denial, needs);

@@ -24,7 +24,7 @@ export class CommandNeeds implements Needs {
     this.command = command.name;
     this.databases = command.databases?.(args, db) ?? (command.isRead || command.keySpecs.length > 0 ? [db] : []);
     this.bytes = args.bytes;
-    this.everyKey = command.everyKeyAccess ?? 0;
+    this.everyKey = command.everyKeyAccess ?? (command.patternRefusal?.(args) === undefined ? 0 : READ);
     this.channels = channelsOf(command.channels, args);
     this.#args = args;
     for (const spec of command.keySpecs) {

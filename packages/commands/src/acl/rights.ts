@@ -145,8 +145,8 @@ class SelectorRights {
       const database = needs.databases === 'all' ? 'all' : needs.databases.find((one) => !this.hasDatabase(one));
       if (database !== undefined) return { reason: 'database', database };
     }
-    if (needs.everyKey !== 0 && !this.hasEveryKey(needs.everyKey)) return { reason: 'key', key: undefined };
     for (const key of needs.keys) if (!this.hasKey(needs.bytes, key)) return { reason: 'key', key };
+    if (needs.everyKey !== 0 && !this.hasEveryKey(needs.everyKey)) return { reason: 'key', key: undefined };
     for (let index = 0; index < needs.channels.length; index += 1) {
       const channel = needs.channels[index] as ChannelNeed;
       if (!this.hasChannel(channel)) return { reason: 'channel', channel: channel.name, index };

@@ -176,6 +176,7 @@ function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]
     runsWhileSubscribed: row.runsWhileSubscribed,
     keyAccess: row.keyAccess,
     everyKeyAccess: row.everyKeyAccess,
+    patternRefusal: row.patternRefusal,
     databases: row.databases,
     isSecret: row.isSecret,
   };

@@ -1,0 +1,77 @@
+/**
+ * A BY or GET pattern of SORT. Its first `*` stands for an element, which gives the name of a string. With `->field`
+ * after the `*`, it names a field of a hash. `#` stands for the element itself. All text has one character per byte.
+ */
+import { latin1Bytes, latin1Text } from '@torc/base/bytes';
+import { positionOf } from '@torc/base/position';
+import { HASH, STRING } from '@torc/base/record/value-type';
+import { Span } from '@torc/collections/pages/span';
+import { Hash } from '@torc/collections/types/hash';
+import { isUnsharded } from '@torc/node/request';
+import { argsFrom } from '../args.ts';
+import type { Call } from '../call.ts';
+import { argSpan, openAnyCollection } from '../collection-access.ts';
+import { CommandAborted } from '../errors.ts';
+import { countLookup } from '../key-access.ts';
+
+const OTHER_SLOT =
+  'CROSSSLOT a BY or GET pattern may name keys of other slots: put the hash tag of the sorted key before its *, or use an unsharded database';
+
+export class KeyPattern {
+  readonly #call: Call;
+  readonly #isElement: boolean;
+  /** Undefined if the pattern has no `*`, and so names no key. */
+  readonly #lookup: Call | undefined;
+  readonly #prefix: string = '';
+  readonly #suffix: string = '';
+  readonly #field: Span | undefined;
+
+  /** Aborts the command if the pattern may name keys that the leader of the key in argument 1 does not have. */
+  constructor(call: Call, pattern: string) {
+    this.#call = call;
+    this.#isElement = pattern === '#';
+    const star = pattern.indexOf('*');
+    if (star < 0) return;
+    const arrow = pattern.indexOf('->', star);
+    const hasField = arrow >= 0 && arrow + 2 < pattern.length;
+    this.#prefix = pattern.slice(0, star);
+    this.#suffix = pattern.slice(star + 1, hasField ? arrow : undefined);
+    this.#field = hasField ? Span.of(latin1Bytes(pattern.slice(arrow + 2))) : undefined;
+    if (!staysInPartition(call, this.#prefix)) throw new CommandAborted(OTHER_SLOT);
+    this.#lookup = call.nested(call.args, call.db);
+  }
+
+  /** Returns `undefined` if the key or field is missing, or if the key has another type. */
+  valueFor(element: string): string | undefined {
+    const lookup = this.#lookup;
+    if (lookup === undefined) return this.#isElement ? element : undefined;
+    const call = this.#call;
+    if (this.#prefix.length + element.length + this.#suffix.length > call.node.limits.keyBytes) return undefined;
+    lookup.args = argsFrom([latin1Bytes(this.#prefix + element + this.#suffix)]);
+    const nowMs = call.node.wallMs();
+    const collection = openAnyCollection(lookup, 0);
+    const { live, type, bytes, valueStart, valueEnd } = lookup.view;
+    call.waitBatch = Math.max(call.waitBatch, lookup.waitBatch);
+    countLookup(lookup, 0, live);
+    if (!live) return undefined;
+    if (this.#field === undefined) return type === STRING ? latin1Text(bytes, valueStart, valueEnd) : undefined;
+    const value = collection !== undefined && type === HASH ? new Hash(collection, nowMs).get(this.#field) : undefined;
+    return value === undefined ? undefined : textOf(value);
+  }
+}
+
+export function textOf({ bytes, start, end }: Span): string {
+  return latin1Text(bytes, start, end);
+}
+
+/** Whether all keys that start with `prefix` are stored with the key in argument 1. */
+function staysInPartition(call: Call, prefix: string): boolean {
+  if (call.ringHost === undefined) return true;
+  const { bytes, start, end } = argSpan(call, 1);
+  const position = positionOf(bytes, start, end);
+  const partition = call.ringHost.leaders.partitionAt(call.db, position);
+  if (partition !== undefined && isUnsharded(partition)) return true;
+  const open = prefix.indexOf('{');
+  const hasTag = open >= 0 && prefix.indexOf('}', open) > open + 1;
+  return hasTag && positionOf(latin1Bytes(prefix), 0, prefix.length) === position;
+}

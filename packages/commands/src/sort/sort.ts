@@ -1,0 +1,103 @@
+/** SORT and SORT_RO. */
+import { latin1Bytes } from '@torc/base/bytes';
+import { COLLECTIONS } from '@torc/base/ports/transport';
+import { Span } from '@torc/collections/pages/span';
+import { LIST_SHAPE, pushElement } from '@torc/collections/types/list';
+import type { CommandArgs } from '../args.ts';
+import type { Call } from '../call.ts';
+import { newCollection } from '../collection-access.ts';
+import { STEP_ENTRIES } from '../elements/visible-entries.ts';
+import { readKey, removeKey } from '../key-access.ts';
+import { notify } from '../pubsub/notify.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
+import type { Row } from '../table/row.ts';
+import { SortOptions } from './sort-options.ts';
+import { openSortSource } from './sort-source.ts';
+import { Sorter } from './sorter.ts';
+
+type Values = readonly (string | undefined)[];
+
+const READ_KEYS = [
+  { flags: ['RO', 'access'] },
+  { flags: ['RO', 'access'], notes: 'The keys of BY and GET depend on the elements.', find: () => [] },
+];
+
+const SYNTAX =
+  'key [BY pattern:pattern] [LIMIT {offset:integer count:integer}] [GET pattern:pattern] ... [ASC | DESC] [ALPHA]';
+
+function sharedTraits(mayStore: boolean): Omit<Row, 'name' | 'since' | 'summary'> {
+  return {
+    categories: ['set', 'sortedset', 'list', 'dangerous'],
+    complexity: 'O(N log N)',
+    opensCollections: true,
+    needsFeature: COLLECTIONS,
+    // A pipeline orders commands by their declared keys, which do not include those of patterns.
+    comesAfterAll: (args) => new SortOptions(args, mayStore).patternOption !== undefined,
+    patternRefusal(args) {
+      const option = new SortOptions(args, mayStore).patternOption;
+      return option && `ERR ${option} option of SORT denied due to insufficient ACL permissions.`;
+    },
+    ...sliced((call) => runSort(call, new SortOptions(call.args, mayStore))),
+  };
+}
+
+const sort: Row = {
+  ...sharedTraits(true),
+  name: 'sort',
+  writes: true,
+  flags: ['denyoom'],
+  keySpecs: [...READ_KEYS, { flags: ['OW', 'update'], notes: 'The key after STORE.', find: destinationArgs }],
+  since: '1.0.0',
+  summary: 'Sorts the elements of a list, set or sorted set, and returns or stores them.',
+  syntax: `${SYNTAX} [STORE destination:key]`,
+};
+
+const sortRo: Row = {
+  ...sharedTraits(false),
+  name: 'sort_ro',
+  flags: ['readonly'],
+  keySpecs: READ_KEYS,
+  since: '7.0.0',
+  summary: 'Returns the sorted elements of a list, set or sorted set.',
+  syntax: SYNTAX,
+};
+
+function destinationArgs(args: CommandArgs): number[] {
+  const { storeArg } = new SortOptions(args, true);
+  return storeArg === undefined ? [] : [storeArg];
+}
+
+function* runSort(call: Call, options: SortOptions): Steps {
+  if (options.error !== undefined) return call.reply.error(options.error);
+  const sorter = new Sorter(call, options);
+  const source = openSortSource(call);
+  const values = source === undefined ? [] : yield* sorter.result(source);
+  yield* options.storeArg === undefined ? replyValues(call, values) : storeValues(call, options.storeArg, values);
+}
+
+function* replyValues({ reply }: Call, values: Values): Steps {
+  reply.array(values.length);
+  for (const [index, value] of values.entries()) {
+    if (value === undefined) reply.null();
+    else reply.byteString(value);
+    if ((index + 1) % STEP_ENTRIES === 0) yield;
+  }
+}
+
+/** A missing value is stored as an empty string. */
+function* storeValues(call: Call, arg: number, values: Values): Steps {
+  if (values.length === 0) {
+    if (removeKey(call, arg)) notify(call, 'del', arg);
+    return call.reply.integer(0);
+  }
+  if (!readKey(call, arg)) notify(call, 'new', arg);
+  const list = newCollection(call, arg, LIST_SHAPE);
+  for (const [index, value] of values.entries()) {
+    pushElement(list, 'right', Span.of(latin1Bytes(value ?? '')));
+    if ((index + 1) % STEP_ENTRIES === 0) yield;
+  }
+  notify(call, 'sortstore', arg);
+  call.reply.integer(values.length);
+}
+
+export const SORT_ROWS: readonly Row[] = [sort, sortRo];
