@@ -26,8 +26,11 @@ const SHORTEST = ROWS.map(({ name, arity }) => {
   return [...words, ...Array.from({ length: Math.abs(arity) - words.length }, () => '1')];
 });
 
-/** An intended difference: Torc allows a flush only to a user who may write every key. */
-const STRICTER = /^\$"This user has no permissions to write every key, as 'flush(db|all)' does"$/;
+/**
+ * Intended differences: Torc allows a flush only to a user who may write every key. It also checks the patterns of SORT
+ * before the command runs, so DRYRUN reports them.
+ */
+const STRICTER = /^\$"This user has no permissions to (write|read) every key, as '(flush(db|all)|sort(_ro)?)' does"$/;
 
 describe('rights are those of redis-server', {
   skip: againstRedis ? 'Torc is what is compared' : redisServerMissing,

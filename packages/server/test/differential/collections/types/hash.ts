@@ -10,6 +10,15 @@ export const HASH: Suite = {
     ['HLEN', key],
     ['HGETALL', key],
   ],
+  calls: {
+    // Redis 7.0 lacks NOVALUES, which `field-expiry.long.test.ts` compares.
+    hscan: (draw) => [
+      draw.key(),
+      draw.random.chance(95) ? '0' : 'x',
+      ...draw.maybe('MATCH', draw.random.pick(['*', 'e?', '*1', 'long*a', ''])),
+      ...draw.maybe('COUNT', draw.random.chance(50) ? '1000' : draw.integer()),
+    ],
+  },
   rules: {
     hgetall: UNORDERED_PAIRS,
     hkeys: UNORDERED,

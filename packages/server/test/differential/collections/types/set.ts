@@ -1,16 +1,23 @@
 /** Generates and compares the commands on sets. */
 import type { ReplyTree } from '../../reply-tree.ts';
 import { sameShape, scanStep, UNORDERED } from '../../rule.ts';
+import type { Draw } from '../draw.ts';
 import type { Suite } from '../suite.ts';
 
 export const SET: Suite = {
   group: 'set',
   type: 'set',
+  owns: ['sort', 'sort_ro'],
   grow: (key, draw) => ['SADD', key, ...draw.several(20, () => draw.element())],
   dump: (key) => [
     ['SCARD', key],
     ['SMEMBERS', key],
   ],
+  // Redis orders an alphabetic reply by its locale, but a stored result by bytes. See also `sort.long.test.ts`.
+  calls: {
+    sort: (draw) => [sortedKey(draw), 'ALPHA', ...sortRange(draw), 'STORE', draw.key()],
+    sort_ro: (draw) => [draw.keyOf('list'), 'BY', 'nosort', ...sortRange(draw), ...draw.maybe('GET', '#')],
+  },
   rules: {
     smembers: UNORDERED,
     sunion: UNORDERED,
@@ -27,6 +34,14 @@ export const SET: Suite = {
     },
   },
 };
+
+function sortedKey(draw: Draw): string {
+  return draw.random.chance(50) ? draw.key() : draw.keyOf(draw.random.pick(['list', 'sorted-set']));
+}
+
+function sortRange(draw: Draw): string[] {
+  return [...draw.maybe('DESC'), ...draw.maybe('LIMIT', draw.integer(), draw.integer())];
+}
 
 function membersOf(reply: ReplyTree): string[] {
   return [reply, ...reply.parts].flatMap(({ kind, text }) => (kind === '$' && text !== undefined ? [text] : []));

@@ -1,0 +1,111 @@
+/** Compares a hash with expiring fields to a map, and checks the costs of counting and the guarantee of scans. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { latin1Bytes, latin1Text } from '@torc/base/bytes';
+import { SimRandom } from '@torc/sim/random';
+import { Span } from '../../src/pages/span.ts';
+import { DEFAULT_TREE_SIZES, TINY_TREE_SIZES } from '../../src/pages/tree-sizes.ts';
+import { earliestFieldExpiry, expireFields, Hash, HASH_SHAPE } from '../../src/types/hash.ts';
+import { hashKeyExpiry } from '../../src/types/hash-lifetime.ts';
+import { MemoryStore } from '../memory-store.ts';
+
+const span = (text: string): Span => Span.of(latin1Bytes(text));
+const text = ({ bytes, start, end }: Span): string => latin1Text(bytes, start, end);
+
+/** The times of a run cross a multiple of 2^32, so that every byte of a stored time matters. */
+const START_MS = 500 * 2 ** 32 - 200;
+const KEY_EXPIRY_MS = START_MS + 1_000_000;
+
+type Model = Map<string, { readonly value: string; readonly expiresAtMs: number }>;
+
+function edit(hash: Hash, model: Model, random: SimRandom, field: string): void {
+  const old = model.get(field);
+  const expiresAtMs = random.below(8) === 0 ? 0 : hash.nowMs + 1 + random.below(60);
+  const kind = random.below(6);
+  if (kind === 0) assert.equal(hash.delete(span(field)), model.delete(field));
+  else if (kind === 1) hash.deleteExpired(3);
+  else {
+    const value = 'v'.repeat(random.below(50));
+    assert.equal(hash.set(span(field), span(value)), old === undefined);
+    if (kind > 2) hash.setExpiry(span(field), expiresAtMs);
+    model.set(field, { value, expiresAtMs: kind > 2 ? expiresAtMs : (old?.expiresAtMs ?? 0) });
+  }
+}
+
+for (const [name, sizes, fieldCount] of [
+  ['tiny pages', TINY_TREE_SIZES, 40],
+  ['default pages', DEFAULT_TREE_SIZES, 6],
+] as const) {
+  test(`a hash shows exactly its live fields, and its record expires with the last one: ${name}`, () => {
+    const random = new SimRandom(1);
+    const store = new MemoryStore(sizes, HASH_SHAPE);
+    const fields = Array.from({ length: fieldCount }, (_, n) => `${'f'.repeat(n % 5 === 0 ? 1100 : 1)}${n}`);
+    const model: Model = new Map();
+    let recordMs = KEY_EXPIRY_MS;
+    let boundedCount = 0;
+    for (let nowMs = START_MS; nowMs < START_MS + 600; nowMs += 1) {
+      for (const [field, { expiresAtMs }] of model) if (expiresAtMs !== 0 && expiresAtMs <= nowMs) model.delete(field);
+      recordMs = store.run((collection) => {
+        const hash = new Hash(collection, nowMs, recordMs);
+        for (let n = 0; n < 2; n += 1) edit(hash, model, random, fields[random.below(fieldCount)] as string);
+        return hash.updateLifetime();
+      });
+      const hash = new Hash(store.open(), nowMs);
+      assert.equal(hash.count(), model.size);
+      for (const field of fields) {
+        const value = hash.get(span(field));
+        const found = value && { value: text(value), expiresAtMs: hash.expiryOf(span(field)) };
+        assert.deepEqual(found, model.get(field));
+      }
+      const lastMs = Math.max(...Array.from(model.values(), ({ expiresAtMs }) => expiresAtMs || KEY_EXPIRY_MS));
+      if (model.size > 0) assert.equal(recordMs, lastMs);
+      if (recordMs < KEY_EXPIRY_MS) boundedCount += 1;
+      assert.equal(hashKeyExpiry(store.head.bytes, store.head.start, recordMs), KEY_EXPIRY_MS);
+    }
+    assert.ok(boundedCount > 0 && boundedCount < 600);
+    store.check();
+  });
+}
+
+test('counting the live fields costs one descent, and expired ones are deleted in bounded steps', () => {
+  const store = new MemoryStore(DEFAULT_TREE_SIZES, HASH_SHAPE);
+  store.run((collection) => {
+    const hash = new Hash(collection, 0);
+    for (let n = 1; n <= 10_000; n += 1) {
+      hash.set(span(`field:${n}`), span('v'));
+      hash.setExpiry(span(`field:${n}`), n);
+    }
+  });
+  store.lookups = 0;
+  assert.equal(new Hash(store.open(), 9000).count(), 1000);
+  assert.ok(store.lookups <= 3, `${store.lookups} lookups`);
+  const expire = (nowMs: number): number => store.run((collection) => expireFields(collection, nowMs, 100));
+  assert.deepEqual([expire(150), expire(150), expire(150)], [100, 50, 0]);
+  assert.equal(earliestFieldExpiry(store.open()), 151);
+  store.check();
+});
+
+test('a scan misses no lasting field while pages split and merge, and needs no state but its cursor', () => {
+  const store = new MemoryStore(TINY_TREE_SIZES, HASH_SHAPE);
+  const change = (prefix: string, count: number, isAdded: boolean): void =>
+    store.run((collection) => {
+      const hash = new Hash(collection, 0);
+      for (let n = 0; n < count; n += 1) {
+        if (isAdded) hash.set(span(prefix + n), span('v'));
+        else hash.delete(span(prefix + n));
+      }
+    });
+  change('lasting', 100, true);
+  const seen: string[] = [];
+  let cursor = 0;
+  let pages = 0;
+  do {
+    const { map } = new Hash(store.open(), 0);
+    cursor = map.scan(cursor, 10, () => seen.push(text(map.field())));
+    assert.ok(Number.isInteger(cursor) && cursor >= 0 && cursor < 2 ** 32);
+    change('passing', 300, pages++ % 2 === 0);
+  } while (cursor !== 0);
+  assert.ok(pages > 10);
+  const lasting = seen.filter((field) => field.startsWith('lasting'));
+  assert.deepEqual(lasting.sort(), Array.from({ length: 100 }, (_, n) => `lasting${n}`).sort());
+});

@@ -1,0 +1,133 @@
+/** Compares the expiry of hash fields with Redis 8.8: replies, keyspace events, and the data that is left. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { TINY_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { LedTalk } from '../support/led-talk.ts';
+import { LoneNode } from '../support/lone-node.ts';
+import { type Line, Pair } from './pair.ts';
+import { Seeded } from './random.ts';
+import { newerServer, RedisProcess } from './redis-process.ts';
+import { line } from './reply-tree.ts';
+
+const REDIS = newerServer('redis-server', '8.8', 'TORC_REDIS_8');
+
+const KEYS = ['{t}a', '{t}b'];
+const FIELDS = ['a', 'b', 'fields', 'ex', 'long'.repeat(20)];
+const SETTERS = ['hexpire', 'hpexpire', 'hexpireat', 'hpexpireat'];
+const GETTERS = ['httl', 'hpttl', 'hexpiretime', 'hpexpiretime'];
+const COMMANDS = [...SETTERS, ...GETTERS, 'hpersist', 'hgetdel', 'hgetex', 'hsetex'];
+
+const INVALID = ['-1', 'x', '70368744177664', '9223372036854775807'];
+const STRAY_WORDS = ['NX', 'GT', 'FNX', 'FIELDS', 'PERSIST', 'KEEPTTL', 'EX', '0', '-1'];
+
+/** Relative times give each server a different expiry, so they are only 0 or invalid here. */
+function timeFor(unit: string, random: Seeded): string {
+  if (random.chance(5)) return random.pick(INVALID);
+  if (!/at$/i.test(unit) || random.chance(10)) return '0';
+  return /^h?p/i.test(unit) ? String(4102444800000 + 500 * random.int(4)) : String(4102444800 + random.int(2));
+}
+
+function optionsFor(name: string, random: Seeded): string[][] {
+  const maybe = (...words: string[]): string[] => (random.chance(50) ? [random.pick(words)] : []);
+  if (SETTERS.includes(name)) return [maybe('NX', 'XX', 'GT', 'LT')];
+  if (!name.endsWith('etex')) return [];
+  const unit = random.pick(['EX', 'PX', 'EXAT', 'EXAT', 'PXAT', 'PXAT', 'pxat']);
+  const expiry = random.chance(70) ? [unit, timeFor(unit, random)] : maybe(name === 'hsetex' ? 'KEEPTTL' : 'PERSIST');
+  return name === 'hsetex' ? [expiry, maybe('FNX', 'FXX')] : [expiry];
+}
+
+function expiryCall(random: Seeded): string[] {
+  const name = random.pick([...COMMANDS.filter((one) => !one.endsWith('ttl')), 'hsetex', 'hsetex', 'hpexpireat']);
+  const fields = Array.from({ length: 1 + random.int(4) }, () => random.pick(FIELDS));
+  const parts = optionsFor(name, random);
+  const clause = ['FIELDS', `${fields.length}`, ...fields.flatMap((field) => (name === 'hsetex' ? [field, '7'] : field))];
+  parts.splice(random.int(parts.length + 1), 0, clause);
+  const words = parts.flat();
+  if (random.chance(15)) words.splice(random.int(words.length + 1), random.int(2), random.pick(STRAY_WORDS));
+  return [name, random.pick(KEYS), ...(SETTERS.includes(name) ? [timeFor(name, random)] : []), ...words];
+}
+
+/** Returns a command that must keep, clear or ignore the expiries of fields. */
+function otherCall(random: Seeded): string[] {
+  const [key, field] = [random.pick(KEYS), random.pick(FIELDS)];
+  const calls = [
+    ...[`HSET ${key} ${field} 1`, `HSETNX ${key} ${field} 2`, `HDEL ${key} ${field}`, `HINCRBY ${key} ${field} 1`],
+    ...[`HINCRBYFLOAT ${key} ${field} 1`, `PERSIST ${key}`, `DEL ${key}`, `DEL ${key}`, `HSCAN ${key} 0 MATCH a NOVALUES COUNT 99`],
+    ...['', ' NX', ' GT', ' LT'].map((option) => `PEXPIREAT ${key} ${4102444799000 + 1000 * random.int(5)}${option}`),
+    random.pick([`SET ${key} text KEEPTTL`, 'RENAME {t}a {t}b', 'COPY {t}b {t}a REPLACE']),
+  ];
+  return random.pick(calls).split(' ');
+}
+
+const ALL_FIELDS = `FIELDS ${FIELDS.length} ${FIELDS.join(' ')}`;
+const INSPECTION = KEYS.flatMap((key) => [
+  ...['TYPE', 'HLEN', 'PEXPIRETIME'].map((name) => `${name} ${key}`),
+  `HPEXPIRETIME ${key} ${ALL_FIELDS}`,
+  `HMGET ${key} ${FIELDS.join(' ')}`,
+]).map((command) => command.split(' '));
+
+async function assertAlike(pair: Pair, commands: readonly string[][], about = commands): Promise<void> {
+  for (const [at, { torc, redis }] of (await pair.send(commands)).entries()) {
+    const context = about.map((words) => words.join(' ')).join('; ');
+    assert.equal(line(torc), line(redis), `${commands[at]?.join(' ')}: ${line(torc)}, not ${line(redis)}, in ${context}`);
+  }
+}
+
+async function events(subscriber: Line): Promise<string[]> {
+  const found: string[] = [];
+  for (let [reply] = await subscriber.send([['PING']]); reply?.parts[0]?.text === 'pmessage'; ) {
+    found.push(line(reply));
+    [reply] = await subscriber.send([], 1);
+  }
+  return found;
+}
+
+describe('the expiry of fields', { skip: torcOnly || REDIS.missing }, () => {
+  let lone: LoneNode;
+  let ring: LedTalk;
+  let redis: RedisProcess;
+  before(async () => {
+    [lone, ring, redis] = await Promise.all([
+      LoneNode.start({ treeSizes: TINY_TREE_SIZES }),
+      LedTalk.begin(),
+      RedisProcess.startProgram(REDIS.program),
+    ]);
+  });
+  after(() => Promise.all([lone, ring, redis].map((server) => server[Symbol.asyncDispose]())));
+
+  async function compareCalls(pair: Pair, rounds: number, subscriber?: Pair): Promise<void> {
+    const random = new Seeded(Number(process.env['TORC_SEED'] ?? rounds));
+    for (let round = 0; round < rounds; round += 1) {
+      const calls = Array.from({ length: 4 }, () => (random.chance(70) ? expiryCall(random) : otherCall(random)));
+      await assertAlike(pair, [...(round % 3 === 0 ? [['MULTI'], ...calls, ['EXEC']] : calls), ...INSPECTION], calls);
+      if (subscriber === undefined) continue;
+      assert.deepEqual(await events(subscriber.torc), await events(subscriber.redis));
+    }
+  }
+
+  test('on a ring, in RESP3', async () => {
+    using pair = await Pair.open(ring.node.port, redis.port, 3);
+    await compareCalls(pair, 60);
+  });
+
+  test('on a standalone node with tiny pages, with keyspace events', async () => {
+    using pair = await Pair.open(lone.port, redis.port, 2);
+    using subscriber = await Pair.open(lone.port, redis.port, 2);
+    await subscriber.send([['FLUSHALL'], ['CONFIG', 'SET', 'notify-keyspace-events', 'Egh'], ['PSUBSCRIBE', '*']]);
+    await compareCalls(pair, 600, subscriber);
+  });
+
+  test('relative times count from now', async () => {
+    using pair = await Pair.open(lone.port, redis.port, 2);
+    const setters = ['HEXPIRE r 100', 'HPEXPIRE r 99001', 'HGETEX r EX 70', 'HGETEX r PX 5000'];
+    const calls = setters.flatMap((setter) => [`${setter} FIELDS 1 a`, 'HTTL r FIELDS 3 a b c']);
+    const commands = ['MULTI', 'HSET r a 1 b 2', ...calls, 'HPTTL r FIELDS 3 a b c', 'EXEC'];
+    await assertAlike(pair, commands.map((command) => command.split(' ')));
+  });
+
+  test('COMMAND INFO describes the commands alike', async () => {
+    using pair = await Pair.open(lone.port, redis.port, 2);
+    await assertAlike(pair, COMMANDS.map((name) => ['COMMAND', 'INFO', name]));
+  });
+});
