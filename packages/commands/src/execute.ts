@@ -20,6 +20,7 @@ import type { Command, Prepared } from './command.ts';
 import { CommandAborted, EXEC_ABORT, failureText } from './errors.ts';
 import { blockingCommand, blockingHold, BUSY, KEY_IS_HELD } from './held-keys.ts';
 import { waitForWrite } from './key-access.ts';
+import { requireDeliverable } from './routing/forwarded-reply.ts';
 import { noteMultiSlotUse } from './routing/multi-slot-use.ts';
 import { RUNS_LONG } from './scripting/script-time.ts';
 import { runInSlices } from './slicing/long-command.ts';
@@ -171,7 +172,7 @@ function runOnSeveralKeys(call: Call, command: Command): void {
   const isForeseen = foreseeKeys(call, command);
   try {
     if (!command.writes) command.run(call);
-    else if (call.keyspace.atomically(() => command.run(call))) waitForWrite(call);
+    else if (call.keyspace.atomically(() => runWrite(call, command))) waitForWrite(call);
   } catch (error) {
     stats.keyspaceHits = keyspaceHits;
     stats.keyspaceMisses = keyspaceMisses;
@@ -179,6 +180,11 @@ function runOnSeveralKeys(call: Call, command: Command): void {
   } finally {
     if (isForeseen) call.keyspace.forget();
   }
+}
+
+function runWrite(call: Call, command: Command): void {
+  command.run(call);
+  if (command.opensCollections === true) requireDeliverable(call);
 }
 
 /**

@@ -18,12 +18,9 @@ import type { CommandTable } from '../table/command-table.ts';
 import { commandKeys } from '../table/keys.ts';
 import { Transaction } from '../transaction.ts';
 import { BodyArgs, BodyReader, COMMAND, resultOf, resultWith, TRANSACTION } from './body.ts';
+import { MAX_FORWARDED_REPLY_BYTES, TOO_LONG } from './forwarded-reply.ts';
 import { Resend } from './script-context.ts';
 import { unroutable } from './shared-arc.ts';
-
-/** A reply has to fit into one message between nodes. Published in `docs/reference/limits.md`. */
-const MAX_REPLY_BYTES = 22 * 1024 * 1024;
-const TOO_LONG = `the reply exceeds the limit of ${MAX_REPLY_BYTES} bytes: request less data at once`;
 
 /** A reply buffer that has grown beyond this size is released. */
 const KEEP_BYTES: number = 256 * 1024;
@@ -76,10 +73,10 @@ export class ForwardedRunner implements CommandRunner {
     const { outbox } = call.session;
     const ranScript = call.scriptContext !== undefined;
     if (ranScript) writeResend(call, command);
-    if (reply.end + outbox.messageBytes > MAX_REPLY_BYTES) {
+    if (reply.end + outbox.messageBytes > MAX_FORWARDED_REPLY_BYTES) {
       reply.end = 0;
-      // Replace the oversized reply with an error. Only reads produce such large replies, so for a single command a
-      // plain error is correct. A transaction or script may contain writes as well, so its error must say that it ran.
+      // Replace the oversized reply with an error. A single command that writes has checked its reply already, so a
+      // plain error is correct. A transaction or script may have written, so its error must say that it ran.
       const ran = command?.runsQueue === true ? 'transaction' : ranScript && 'script';
       reply.error(ran === false ? `ERR ${TOO_LONG}` : `UNKNOWN the ${ran} ran, but ${TOO_LONG}`);
     }

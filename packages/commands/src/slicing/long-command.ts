@@ -13,6 +13,7 @@ import { Call } from '../call.ts';
 import type { Command, Prepared } from '../command.ts';
 import { CommandAborted, failureText } from '../errors.ts';
 import { waitForWrite } from '../key-access.ts';
+import { requireDeliverable } from '../routing/forwarded-reply.ts';
 import { Session } from '../session.ts';
 import type { Steps } from './sliced.ts';
 
@@ -145,6 +146,7 @@ class LongCommand {
   #apply(call: Call): boolean {
     const { reply, session, waitBatch } = this.#call;
     try {
+      requireDeliverable(this.#call);
       call.reply.reserveValues(reply.end);
       const outcome = this.#hold.apply();
       if (outcome === 'outdated') return false;
