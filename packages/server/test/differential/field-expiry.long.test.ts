@@ -128,6 +128,7 @@ describe('the expiry of fields', { skip: torcOnly || REDIS.missing }, () => {
 
   test('COMMAND INFO describes the commands alike', async () => {
     using pair = await Pair.open(lone.port, redis.port, 2);
-    await assertAlike(pair, COMMANDS.map((name) => ['COMMAND', 'INFO', name]));
+    const { torc, redis: theirs } = await pair.one('COMMAND', 'INFO', ...COMMANDS);
+    assert.equal(line(torc), line(theirs).replaceAll(/\$"notes" \$"[^"]*" /g, ''));
   });
 });

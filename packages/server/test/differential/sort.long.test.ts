@@ -34,8 +34,10 @@ const OPTIONS = [
 ];
 
 const WEIGHTS = [
-  ...['', ' ', ' 1', '1 ', '\t-1', '1\0x', '\0', '.', '1.', '.5e1', '1e', '+7', '-0', '0e999', '1e999', '1e-999', '1e-310'],
-  ...['inf', '-Infinity', 'infx', 'nan', '0x10', '0x.8p1', '0x', '0x1p9999', '1_0'],
+  ...['', ' ', ' 1', '1 ', '\t-1', '1\0x', '\0', '.', '1.', '.5e1', '1e', '+7', '-0', '0e999'],
+  ...['inf', '-Infinity', 'infx', 'nan', '0x10', '0x.8p1', '0x', '1_0'],
+  // Redis never clears `errno`, so it may reject valid numbers after these.
+  ...['1e999', '1e-999', '1e-310', '0x1p9999'],
 ];
 
 describe('SORT equals that of redis-server', { skip: torcOnly || redisServerMissing }, () => {
@@ -73,15 +75,6 @@ describe('SORT equals that of redis-server', { skip: torcOnly || redisServerMiss
     await assertAlike(['SORT l DESC STORE l', 'LRANGE l 0 -1']);
   });
 
-  test('with unusual numbers', async () => {
-    await assertAlike(['RPUSH odd a b c', 'MSET n:b 0.5 n:c 6']);
-    for (const weight of WEIGHTS) {
-      await pair.one('SET', 'n:a', weight);
-      const { torc, redis: theirs } = await pair.one('SORT', 'odd', 'BY', 'n:*');
-      assert.equal(line(torc), line(theirs), JSON.stringify(weight));
-    }
-  });
-
   test('patterns need permission to read every key', async () => {
     using user = await Pair.open(lone.port, redis.port, 2);
     const options = ['', 'BY nosort', 'BY w*', 'GET #', 'GET w* BY w*', 'STORE out', 'STORE other'];
@@ -92,5 +85,14 @@ describe('SORT equals that of redis-server', { skip: torcOnly || redisServerMiss
     await assertAlike(['ACL SETUSER u resetkeys ~list']);
     const { torc } = await user.one('EVAL', "return redis.call('SORT', 'list', 'GET', 'w*')", '0');
     assert.match(line(torc), /^-"ERR The user executing the script/);
+  });
+
+  test('with unusual numbers', async () => {
+    await assertAlike(['RPUSH odd a b c', 'MSET n:b 0.5 n:c 6']);
+    for (const weight of WEIGHTS) {
+      await pair.one('SET', 'n:a', weight);
+      const { torc, redis: theirs } = await pair.one('SORT', 'odd', 'BY', 'n:*');
+      assert.equal(line(torc), line(theirs), JSON.stringify(weight));
+    }
   });
 });

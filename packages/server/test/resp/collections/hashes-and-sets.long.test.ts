@@ -96,8 +96,8 @@ describe('on a standalone node', () => {
   test('a reply beyond the limit is an error, and deletes nothing', async () => {
     for (const field of names(34)) await ask('HSET h', field, MEGABYTE);
     await ask('SADD s a');
-    assert.match(line(await ask('HGETALL h')), TOO_LONG);
-    assert.match(line(await ask('HGETDEL h FIELDS 34', ...names(34))), TOO_LONG);
+    assert.match(line(await ask('HGETALL h')).slice(0, 100), TOO_LONG);
+    assert.match(line(await ask('HGETDEL h FIELDS 34', ...names(34))).slice(0, 100), TOO_LONG);
     for (const command of ['SRANDMEMBER s -9223372036854775807', 'HRANDFIELD h -6000000']) {
       assert.match(line(await ask(command)), TOO_LONG);
     }
@@ -151,7 +151,7 @@ describe('on a ring', () => {
     for (const reply of await talk.ask(...commands, ...patterns.map((option) => `SORT a ${option}`))) {
       assert.match(reply, /^-"CROSSSLOT/);
     }
-    assert.deepEqual(await talk.ask('SORT a BY {a}* GET # GET none'), ['*[$"2" $nil $"1" $nil]']);
+    assert.deepEqual(await talk.ask('SORT a BY {a}* GET # GET none'), ['*[$"2" $null $"1" $null]']);
   });
 
   test('a pop whose reply is too long to be forwarded removes nothing', async () => {
