@@ -205,8 +205,8 @@ export async function composeParts(
   return { ...parts, keyspace, identity: { actor, boot }, limits, buckets };
 }
 
-function recordBugs({ probe }: NodePorts): Pick<RecordStoreParts, 'dropsSiblings' | 'reusesIds'> {
-  return { dropsSiblings: probe.planted('merge-drops-a-sibling'), reusesIds: probe.planted('collection-id-reused') };
+function recordBugs({ probe }: NodePorts): Pick<RecordStoreParts, 'dropsSiblings' | 'reusesIds' | 'keepsType'> {
+  return { dropsSiblings: probe.planted('merge-drops-a-sibling'), keepsType: probe.planted('string-keeps-collection-type'), reusesIds: probe.planted('collection-id-reused') };
 }
 
 function stampSource({ clock, probe }: NodePorts, engine: Engine, expiryClock: ExpiryClock): StampSource {

@@ -148,7 +148,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const { users, functions } = exchangesOf(shared, membership);
   const scripts = new ScriptBroadcast(shared);
   const mover = moverOf(opened, { ...core, gossip }, membership);
-  const databases = new DatabaseSurvey({ ...core, clock, engine: parts.engine, disk });
+  const databases = new DatabaseSurvey({ ...core, clock, engine: parts.engine, collector: parts.collector, disk });
   const heat = new HeatBalancer({ ...parts, ...shared, ...core, disk, gossip, affinity });
   const scans = new RingScan({ ...core, clock, node, cursors: new Cursors(ring.topology.clusterId) });
   const relay = new Relay({ ...shared, stamps, broker: parts.broker, life: start.life });

@@ -84,6 +84,8 @@ export const PLANTED_BUGS = [
   'move-two-steps-at-once',
   'member-removed-acknowledges',
   'collections-ignore-absent-member',
+  'hint-carries-head',
+  'string-keeps-collection-type',
   'tree-of-keys-only',
   'trees-at-different-positions',
   'topology-vote-not-durable',

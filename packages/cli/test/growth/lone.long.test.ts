@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
+import { say } from '@torc/testkit/clients/user-talk';
 import { joined, statusOf } from '@torc/testkit/processes/torc-ring';
 import { ChangingRing } from '@torc/testkit/processes/changing-ring';
 import { CheckedLoad } from '@torc/testkit/load/checked-load';
@@ -14,6 +15,8 @@ test('it keeps its data, its connections and its command line', { timeout: 480_0
   using loser = await RawClient.connect(lone.port);
   await watcher.command('MSET', 'kept', '1', 'changed', '1', 'deleted', '1');
   await watcher.command('DEL', 'deleted');
+  const elements = Array.from({ length: 500 }, (_, n) => `element-${n}`);
+  await watcher.command('RPUSH', 'list', ...elements);
   await watcher.command('WATCH', 'kept');
   await loser.command('WATCH', 'changed');
   const load = new CheckedLoad({ ports: () => ring.ports, clients: 4, thinkMs: 5, valueBytes: 100 });
@@ -42,9 +45,10 @@ test('it keeps its data, its connections and its command line', { timeout: 480_0
   await lone.process.kill();
   using client = await RawClient.connect(n3.port);
   assert.deepEqual([textOf(await client.command('GET', 'kept')), await client.command('GET', 'deleted')], ['2', null]);
+  assert.equal(await say(client, 'LRANGE list 0 -1'), elements.join(' '));
   await lone.process.restart();
   await joined(lone.process);
   await load.check();
   assert.deepEqual(load.violations, []);
-  await ring.holds(load.keys + 2);
+  await ring.holds(load.keys + 3);
 });

@@ -56,7 +56,7 @@ describe('a lone node', { timeout: 480_000 }, () => {
     }
   });
 
-  test('stays alone when the new node has room for its data, but not for the reserve', async (t) => {
+  test('stays alone when the new node has room for its data but not for the reserve, or is too old', async (t) => {
     const port = await freeRow(1);
     const credentials = new NodeCredentials({}, 'small');
     const keeper = { node: 'small', credentials: credentials.peers, refused: () => {} };
@@ -66,6 +66,8 @@ describe('a lone node', { timeout: 480_000 }, () => {
     const member = parseMember(`small=127.0.0.1:${port + 10_000}`);
     small.gate.answerer = () => candidateLine({ member, freeBytes: 100 * MIB });
     assert.match(await refusal(`torc add 127.0.0.1:${port}`), /small would receive .* needs 25\d MiB free/);
+    small.gate.answerer = () => candidateLine({ member, freeBytes: 1000 * MIB, features: [] });
+    assert.match(await refusal(`torc add 127.0.0.1:${port}`), /small runs an older release/);
     assert.equal((await statusOf(lone.process)).ring, undefined);
   });
 });

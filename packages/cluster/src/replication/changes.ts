@@ -110,6 +110,15 @@ export interface Tables {
   isInstalling(partition: number): boolean;
 }
 
+/** A replica whose records the leader merges into its own. One object stands for one pass over all its records. */
+export interface GatherSource {
+  readonly partition: number;
+  /** Whether the replica has followed the leader's own history, unlike one that was restored from a backup. */
+  readonly isAncestor: boolean;
+  /** False once the pass has ended or was abandoned. */
+  isWanted(): boolean;
+}
+
 export interface Page {
   /** Encoded writes that, when applied, replace all records in this page's key range. */
   readonly changes: Changes;
@@ -178,7 +187,9 @@ export interface Copies {
    * Merges a page of records from another replica into the local one. Each resulting change is passed to `changed`,
    * which returns the number of the append that will replicate it. Returns false if there was no room for all records.
    */
-  gather(partition: number, page: Changes, changed: (changes: Changes) => number): boolean;
+  gather(source: GatherSource, page: Page, changed: (changes: Changes) => number): boolean;
+  /** Whether the local copy may have records that are valid only together: the head and the pages of a collection. */
+  hasPages(partition: number): boolean;
   /** Deletes the local copy. */
   drop(partition: number): void;
   markPartition(partition: number, mark: PartitionMark): void;

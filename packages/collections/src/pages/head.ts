@@ -61,6 +61,16 @@ export function writePageNumber(words: DataView, at: number, number: number): vo
   words.setUint16(at + 4, (number / TWO_32) | 0, true);
 }
 
+/** Returns a copy of a paged head with another id. Its pages must be stored under that id, with the same numbers. */
+export function withId(head: Uint8Array, { position, actor, stamp }: CollectionId): Uint8Array {
+  const { bytes, words } = ByteRange.of(Uint8Array.from(head));
+  const at = FIELDS_AT + (bytes[3] as number);
+  words.setUint32(at, position, true);
+  words.setUint32(at + 4, actor, true);
+  writeU53(bytes, at + 8, stamp);
+  return bytes;
+}
+
 export class Head {
   readonly store: PageStore;
   readonly treeCount: number;

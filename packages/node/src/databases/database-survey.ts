@@ -1,16 +1,20 @@
 /** Collects from all members what they store in each database, and answers their requests for the same. */
 import type { Disk } from '@torc/base/ports/disk';
 import { DATABASES } from '@torc/base/ports/transport';
+import { pageBucketOf } from '@torc/storage/key';
 import type { Databases } from '@torc/wire/peer/database-messages';
+import type { Collector } from '../collector/collector.ts';
 import { freeBytesOf } from '../free-bytes.ts';
 import { type Answer, refused } from '../peers/peer-request.ts';
 import type { LeaderRing } from '../replication/leader-ring.ts';
 import type { Needs } from '../shared-parts.ts';
+import { bucketRange } from '../store/ranges.ts';
 import { storedDatabase } from './stored-databases.ts';
 
 const TIMEOUT_MS = 1000;
 
 export interface DatabaseSurveyParts extends Needs<'clock' | 'engine' | 'peers' | 'ring'> {
+  readonly collector: Pick<Collector, 'isIdle' | 'sweepSoon'>;
   readonly disk: Pick<Disk, 'freeBytes'>;
   readonly leaders: Pick<LeaderRing, 'hasStagedCopy' | 'hintCount' | 'partitions' | 'trusted'>;
 }
@@ -51,11 +55,14 @@ export class DatabaseSurvey {
   }
 
   #answer(): Answer {
-    const { engine, leaders } = this.#parts;
+    const { collector, engine, leaders } = this.#parts;
     if (leaders.trusted === undefined)
       return refused('rebuilding', 'this node has not verified its data with its peers yet');
     const { epoch, databases } = leaders.partitions;
     const stored = databases.map((db) => storedDatabase(engine, db));
+    // A layout change waits for these pages to be freed, and the collector may have forgotten their ids.
+    const emptied = stored.filter(({ keys, pages }) => keys === 0 && pages > 0);
+    if (collector.isIdle) collector.sweepSoon(emptied.map(({ db }) => bucketRange(pageBucketOf(db))));
     return { kind: 'databases', epoch, hints: leaders.hintCount, hasStagedCopy: leaders.hasStagedCopy, stored };
   }
 }

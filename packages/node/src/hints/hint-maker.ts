@@ -15,13 +15,17 @@
  * 4. A hint omits the concurrent versions (siblings) that a leader wrote. The leader might fail before it commits such
  *    a version, and the command that wrote it then runs again on the next leader. A hint that included the first
  *    version would bring it back as a duplicate.
+ * 5. A hint never carries a collection. Its head would be stored without its pages.
  */
+import { assert } from '@torc/base/assert';
 import { Refusal } from '@torc/base/errors';
 import { covers, type VersionVector } from '@torc/base/record/version-vector';
 import { encodedBytes } from '@torc/base/record/codec';
 import { hintActorOf } from '@torc/base/record/dot';
+import { withoutLosingCollections } from '@torc/base/record/losing-collections';
 import { PRUNE_ABOVE_ENTRIES } from '@torc/base/record/prune';
 import type { TorcRecord } from '@torc/base/record/record';
+import { STRING } from '@torc/base/record/value-type';
 import { highestKnown, writeRecord } from '@torc/base/record/write';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
@@ -50,12 +54,14 @@ export interface HintedWrite {
 export class HintMaker {
   readonly #node: NodeParts;
   readonly #isFull: () => boolean;
+  readonly #carriesHeads: boolean;
   readonly #lastStamps = new Map<string, number>();
 
   /** `isFull` returns whether this node's hints have reached their memory limit. */
   constructor(node: NodeParts, isFull: () => boolean) {
     this.#node = node;
     this.#isFull = isFull;
+    this.#carriesHeads = node.ports.probe.planted('hint-carries-head');
   }
 
   keepsSiblings({ bucket }: EngineKey): boolean {
@@ -69,6 +75,7 @@ export class HintMaker {
   make(write: HintedWrite): TorcRecord {
     const { engine, identity, limits, recordStore, stamps } = this.#node;
     const { key, next, context, base, sentStamp } = write;
+    assert(next.type === STRING, 'a command that writes a collection must not be hintable');
     recordStore.requireSizes(key.end - key.start, next.valueEnd - next.valueStart, next.storedBytes);
     if (this.#isFull()) {
       const text =
@@ -84,7 +91,8 @@ export class HintMaker {
     const dot = { actor: hintActorOf(identity.actor), stamp: stamps.next(seen) };
     if (sentStamp > 0) return writeRecord(undefined, next.version(sentStamp), dot, { lineageFloor: 0 });
     const options = { lineageFloor: this.#floorOf(write, dot.stamp), ...(context === undefined ? {} : { context }) };
-    const record = writeRecord(base, next.version(0), dot, options);
+    const written = writeRecord(base, next.version(0), dot, options);
+    const record = this.#carriesHeads ? written : withoutLosingCollections(written);
     requireFewSiblings(record, encodedBytes(record), limits.siblings);
     if (context === undefined || base === undefined || !this.keepsSiblings(key) || !mayBeUndone(base, context))
       return record;

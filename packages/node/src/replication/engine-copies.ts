@@ -16,6 +16,7 @@ import {
   type Changes,
   changesIn,
   type Copies,
+  type GatherSource,
   type KeyPage,
   type Keys,
   type KeySet,
@@ -36,6 +37,7 @@ import { RecordPutter } from '../store/record-putter.ts';
 import { Bookmarks } from './copies/bookmarks.ts';
 import { keyList, keysIn } from './copies/change-list.ts';
 import { DroppedPartitions } from './copies/dropped-partitions.ts';
+import { Gatherer } from './copies/gatherer.ts';
 import { HintRecords } from './copies/hint-records.ts';
 import { EngineKeySet } from './copies/key-set.ts';
 import { Loads } from './copies/loads.ts';
@@ -74,6 +76,7 @@ export class EngineCopies implements Copies {
   readonly #putter: RecordPutter;
   readonly #patches: ReceivedPatches;
   readonly #records: PartitionRecords;
+  readonly #gatherer: Gatherer;
   readonly #quiet: MarkRecords;
   readonly #bookmarks: Bookmarks;
   readonly #dropped: DroppedPartitions;
@@ -95,6 +98,7 @@ export class EngineCopies implements Copies {
     this.#putter = new RecordPutter(engine);
     this.#patches = new ReceivedPatches(engine, this.#putter, ports.probe);
     this.#records = new PartitionRecords(engine, this.#putter, this.#patches, new Loads(ports.clock));
+    this.#gatherer = new Gatherer(parts, this.#putter, this.#records);
     this.#quiet = new MarkRecords(engine, this.#putter);
     this.#bookmarks = new Bookmarks(parts, new MarkRecords(engine, this.#putter));
     parts.recordStore.running.onCut = () => this.#marks.writes();
@@ -164,6 +168,7 @@ export class EngineCopies implements Copies {
    */
   tick(protocol: { readonly lastChanges: ReadonlyMap<number, Position> }, nowMs: number): void {
     this.#histories = undefined;
+    this.#gatherer.prune();
     if (this.#parts.engine.isFull || this.#isAheadOfDisk) return;
     if (this.#bookmarks.isDue(nowMs)) this.#bookmarks.write(this.#partitions(), protocol.lastChanges, nowMs);
     if (nowMs < this.#commitDueMs) return;
@@ -304,9 +309,15 @@ export class EngineCopies implements Copies {
     this.#hints.forget(name);
   }
 
-  gather(_partition: number, page: Changes, changed: (changes: Changes) => number): boolean {
+  hasPages(partition: number): boolean {
+    const partitions = this.#partitions();
+    const isUsed = (bucket: number): boolean => isPageBucket(bucket) && this.#parts.engine.valueCount(bucket) > 0;
+    return partitions.buckets.some((bucket) => isUsed(bucket) && partitions.spans(partition, bucket));
+  }
+
+  gather(source: GatherSource, page: Page, changed: (changes: Changes) => number): boolean {
     this.#marks.writes();
-    return this.#records.gather(page, this.#parts.recordStore, (changes) => this.onMerged(changed(changes)));
+    return this.#gatherer.gather(source, page, (changes) => this.onMerged(changed(changes)));
   }
 
   merge(_partition: number, changes: Changes, number = 0, horizon = 0): Changes | 'had' | 'loading' {

@@ -19,6 +19,7 @@ import {
   writeFirstRecord,
   SeenClock,
 } from '@torc/base/record/in-place';
+import { withoutLosingCollections } from '@torc/base/record/losing-collections';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { Sibling, TorcRecord } from '@torc/base/record/record';
 import {
@@ -91,6 +92,8 @@ export interface RecordStoreParts {
   readonly dropsSiblings?: boolean;
   /** Injects a bug: all collections that a node creates at one position have the same id. */
   readonly reusesIds?: boolean;
+  /** Injects another bug: a string that replaces a collection keeps its type. */
+  readonly keepsType?: boolean;
 }
 
 /**
@@ -109,6 +112,7 @@ export class RecordStore {
   readonly #version: BlindVersion;
   readonly #dropsSiblings: boolean;
   readonly #reusesIds: boolean;
+  readonly #keepsType: boolean;
   readonly #view = new RecordView();
   /**
    * Whether writes skip their check for free space. True only while `withRoom` runs, whose caller has already made that
@@ -154,6 +158,7 @@ export class RecordStore {
     this.#siblingBuckets = new Set(parts.buckets.filter((one) => one.conflict === 'siblings').map(({ db }) => db));
     this.#dropsSiblings = parts.dropsSiblings === true;
     this.#reusesIds = parts.reusesIds === true;
+    this.#keepsType = parts.keepsType === true;
     this.#version = {
       ...identity,
       stamp: 0,
@@ -411,6 +416,7 @@ export class RecordStore {
     // A head always has this field, so that its layout does not depend on whether a command was forwarded.
     if (next.type !== STRING && version.firstStamp === 0) version.firstStamp = version.stamp;
     version.type = next.type;
+    if (this.#keepsType && oldAt >= 0 && !next.tombstone) version.type ||= winnerType(this.#view.bytes, oldAt);
     version.tombstone = next.tombstone;
     version.expiresAtMs = next.expiresAtMs;
     version.id = next.id;
@@ -467,7 +473,7 @@ export class RecordStore {
   }
 
   #mergeWith(local: TorcRecord | undefined, incoming: TorcRecord): TorcRecord {
-    const merged = local === undefined ? incoming : mergeRecords(local, incoming);
+    const merged = local === undefined ? incoming : withoutLosingCollections(mergeRecords(local, incoming));
     if (this.#dropsSiblings && merged.siblings.length > 2) return { ...merged, siblings: merged.siblings.slice(0, 2) };
     return merged;
   }
@@ -581,7 +587,7 @@ export class RecordStore {
       context === undefined ? { lineageFloor } : { lineageFloor, context },
     );
     requireFewSiblings(record, encodedBytes(record), this.#limits.siblings);
-    return record;
+    return withoutLosingCollections(record);
   }
 
   /** Stores a record that was built by the method `draft`. */

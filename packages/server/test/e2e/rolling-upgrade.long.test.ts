@@ -186,6 +186,18 @@ async function assertScripts({ port }: TorcProcess, areOffered: boolean): Promis
   });
 }
 
+/** No node creates a collection while a member runs the old release. Afterwards, the very first attempt succeeds. */
+async function assertCollections({ ports }: TorcRing, areOffered: boolean): Promise<void> {
+  for (const port of ports) {
+    using client = await RawClient.connect(port);
+    const reply = await until('HSET reaches a leader', TIMEOUT_MS, async () => {
+      const text = textOf(await client.command('HSET', `hash${randomInt(2 ** 32)}`, 'field', 'x'.repeat(5000)));
+      return /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(text) ? undefined : text;
+    });
+    assert.match(reply, areOffered ? /^1$/ : /older release|^ERR unknown command/);
+  }
+}
+
 test('a ring of 1dd33f72 is upgraded node by node under load, and loses nothing', {
   skip: torcOnly || release.missing,
   timeout: 900_000,
@@ -204,6 +216,7 @@ test('a ring of 1dd33f72 is upgraded node by node under load, and loses nothing'
     assert.equal(await isUpgraded(node), true);
     if (node !== ring.nodes.at(-1)) await assertEveryNodeReachesEveryLeader(ring);
     await assertConditionalWrites(ring, node === ring.nodes.at(-1));
+    await assertCollections(ring, node === ring.nodes.at(-1));
     await assertPubSub(ring.node(1), node === ring.nodes.at(-1));
     await assertScripts(ring.node(1), node === ring.nodes.at(-1));
     await loads.runStage();

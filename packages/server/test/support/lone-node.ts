@@ -1,5 +1,5 @@
 /** A standalone node in the test's own process, so that the test can reach its engine. */
-import { mkdtemp, rm } from 'node:fs/promises';
+import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { compose } from '@torc/node/compose';
@@ -20,8 +20,10 @@ export class LoneNode implements AsyncDisposable {
     this.#folder = folder;
   }
 
-  static async start(settings: Pick<ServeOptions, 'engine' | 'treeSizes'> = {}): Promise<LoneNode> {
+  /** If `fixture` is given, the node starts on a copy of that data directory. */
+  static async start(settings: Pick<ServeOptions, 'engine' | 'treeSizes'> = {}, fixture?: URL): Promise<LoneNode> {
     const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
+    if (fixture !== undefined) await cp(fixture, join(folder, 'data'), { recursive: true });
     const place = { dataDirectory: join(folder, 'data'), host: '127.0.0.1', port: 0 };
     const options = { ...settings, ...place, maxConnections: 1000, version: '0.1.0' };
     const runtime = await NodeRuntime.silent(options);

@@ -25,6 +25,7 @@ import { runCrashedRing } from './crashed-ring.ts';
 import { runDoublingRing } from './doubling-ring.ts';
 import { runFilledReplica } from './filled-replica.ts';
 import { runHinderedMoves } from './hindered-moves.ts';
+import { runHintedCollections } from './hinted-collections.ts';
 import { runLeavingMember } from './leaving-member.ts';
 import { runPatchingRing } from './patching-ring.ts';
 import { runPublishingRing } from './publishing-ring.ts';
@@ -92,6 +93,7 @@ const copyingRun: Catcher = {
 };
 
 const collectingRun: Catcher = { name: 'collector run: whole trees, no unreachable page', cost: 1, run: runCollectingRing };
+const hintedCollections: Catcher = { name: 'hint run: strings replace collections', cost: 1, run: runHintedCollections };
 
 function patchingRun(story: Parameters<typeof runPatchingRing>[0]): Catcher {
   return {
@@ -335,6 +337,8 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'move-two-steps-at-once': leavingMember,
   'member-removed-acknowledges': leavingMember,
   'collections-ignore-absent-member': { name: 'upgrade run: strings only', cost: 1, run: runUpgradingRing },
+  'hint-carries-head': hintedCollections,
+  'string-keeps-collection-type': hintedCollections,
   'tree-of-keys-only': returningFollower,
   'trees-at-different-positions': returningFollower,
   'topology-vote-not-durable': agreementRun,

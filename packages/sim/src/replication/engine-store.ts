@@ -7,7 +7,7 @@ import { assert } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
-import { type Changes, changesIn } from '@torc/cluster/replication/changes';
+import { type Changes, changesIn, type GatherSource, type Page } from '@torc/cluster/replication/changes';
 import { composeParts } from '@torc/node/compose';
 import type { NodeParts } from '@torc/node/node-parts';
 import { ChangeReader, ChangeWriter } from '@torc/node/replication/copies/change-list';
@@ -171,10 +171,10 @@ export class EngineStore extends EngineCopies implements LeaderStore {
     return versionIn(changes.subarray(reader.keyEnd, reader.end))[1];
   }
 
-  override gather(partition: number, page: Changes, changed: (changes: Changes) => number): boolean {
-    return super.gather(partition, page, (changes) => {
+  override gather(source: GatherSource, page: Page, changed: (changes: Changes) => number): boolean {
+    return super.gather(source, page, (changes) => {
       const number = changed(changes);
-      this.touched.set(`${partition}/${letterIn(changes)}`, number);
+      this.touched.set(`${source.partition}/${letterIn(changes)}`, number);
       return number;
     });
   }

@@ -1,5 +1,5 @@
 /** An in-memory `LeaderStore`. A crash discards every batch that was not synced. */
-import type { ChangeRange, Changes, KeyPage, KeyRoom, Keys, KeySet, Page } from '@torc/cluster/replication/changes';
+import type { ChangeRange, Changes, GatherSource, KeyPage, KeyRoom, Keys, KeySet, Page } from '@torc/cluster/replication/changes';
 import { type Entries, unpack } from '@torc/cluster/replication/codec/entries';
 import type { StoredPartition } from '@torc/cluster/leadership';
 import { horizonOf, type PartitionMark, type StreamMark } from '@torc/cluster/replication/marks';
@@ -98,7 +98,11 @@ export class SmallStore implements LeaderStore {
     return this.write(partition, key, version);
   }
 
-  gather(partition: number, page: Changes, changed: (changes: Changes) => number): boolean {
+  hasPages(): boolean {
+    return false;
+  }
+
+  gather({ partition }: GatherSource, { changes: page }: Page, changed: (changes: Changes) => number): boolean {
     for (const [key, version] of Object.entries(decode(page))) {
       if (version === null || (this.versionOf(partition, key)?.[1] ?? 0) >= version[1]) continue;
       this.touched.set(`${partition}/${key}`, changed(this.write(partition, key, version)));

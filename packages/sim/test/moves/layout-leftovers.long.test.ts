@@ -5,7 +5,7 @@ import { closureOf, type Layout, layoutOf } from '@torc/cluster/topology/databas
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { GrowthApi } from '@torc/node/admin/growth-api';
 import { rangesIn } from '@torc/node/replication/copies/change-list';
-import { bucketAt } from '@torc/storage/key';
+import { bucketAt, pageBucketOf } from '@torc/storage/key';
 import { STATE_STRAY_KEYS } from '@torc/storage/state-names';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import type { Reply } from '@torc/wire/resp/reply';
@@ -79,9 +79,9 @@ test('a catch-up that began earlier does not cover a database that has left the 
       if (page !== undefined) return rangesIn(page.changes).map(({ from }) => bucketAt(from, 0));
     }
   };
-  assert.deepEqual(await covered(), [0, DB]);
+  assert.deepEqual(await covered(), [0, DB, pageBucketOf(0), pageBucketOf(DB)]);
   await changeLayout(world, 'unsharded');
-  assert.deepEqual(await covered(), [0]);
+  assert.deepEqual(await covered(), [0, pageBucketOf(0)]);
 });
 
 test('the database stays closed while a member has a partly received copy of a partition', async () => {

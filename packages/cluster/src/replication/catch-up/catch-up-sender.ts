@@ -216,11 +216,14 @@ export class CatchUpSender implements CatchUpDriver {
     // leader has already merged the follower's records into its own. Overwriting the follower in place then loses
     // nothing, even if the overwrite is interrupted.
     const isMerge = isOld && state.replica.copy.state === 'old';
+    // With pages the follower must give up being `old`, and is not merged again (rule 5 in `old-copies.ts`).
+    const staysOld = isMerge && !this.#context.copies.hasPages(state.partition);
+    if (isMerge && !staysOld && this.#leader.synced < state.gathered) return;
     const inPlace = isMerge || (state.serves && isCommitted(state, touched));
     if (!inPlace && (nowMs < untilMs || (isOld && state.serves)))
       return stream.setProgress(state.partition, { ...progress, copy: { touched, untilMs } });
     probe.reached('leader: a follower is copied');
-    if (isOld && inPlace && !isMerge) stream.addSettled(state.partition);
+    if (isOld && inPlace && !staysOld) stream.addSettled(state.partition);
     this.#beginFullCopy(stream, state, inPlace, inventory);
   }
 

@@ -11,8 +11,10 @@
  * 3. A replica stays old until all its records are committed, so that an interrupted merge can start again.
  * 4. The leader tells followers to leave the state `old` (`Append.settled`) before, or together with, the first new
  *    write. Otherwise a later merge could bring back a write that had been rolled back.
+ * 5. An old replica that is half overwritten may have a collection's head without its pages. So if there are pages, it
+ *    becomes `behind` first, and cannot be elected. The leader waits until the merged records are on its own disk.
  */
-import { rangeOf } from '../changes.ts';
+import { type GatherSource, rangeOf } from '../changes.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
 import type { Leader } from '../leader/leader.ts';
@@ -46,7 +48,12 @@ export class OldCopies {
   begin(stream: OutgoingStream, { partition }: LeaderState, inventory: Inventory): void {
     if (this.#context.flaws.oldCopiesNotGathered)
       return stream.setProgress(partition, { phase: 'catching-up', inventory, isGathered: true });
-    stream.setProgress(partition, { phase: 'gathering', inventory, from: FROM_BEGINNING, number: 0, againMs: 0 });
+    const isWanted = (): boolean => {
+      const progress = stream.progressOf(partition);
+      return !stream.isOver && progress?.phase === 'gathering' && progress.source === source;
+    };
+    const source: GatherSource = { partition, isAncestor: inventory.state === 'whole', isWanted };
+    stream.setProgress(partition, { phase: 'gathering', source, inventory, from: FROM_BEGINNING, number: 0, againMs: 0 });
   }
 
   requestPage(stream: OutgoingStream, state: LeaderState, progress: InPhase<'gathering'>): void {
@@ -73,7 +80,7 @@ export class OldCopies {
     const { partition } = state;
     const progress = stream.progressOf(partition);
     if (progress?.phase !== 'gathering' || compareTerms(state.term, term) !== 0) return;
-    const isAll = copies.gather(partition, changes, (change) => {
+    const isAll = copies.gather(progress.source, { changes, next }, (change) => {
       probe.reached('leader: an old copy had more');
       return this.#leader.append(state, rangeOf(change));
     });

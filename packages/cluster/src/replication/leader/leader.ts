@@ -588,6 +588,10 @@ export class Leader {
     return this.#context.ownStream.number + (this.#isAppendOpen ? 0 : 1);
   }
 
+  get synced(): number {
+    return this.#synced;
+  }
+
   /** Returns the number of the append being assembled, starting a new one if necessary. */
   openAppend(): number {
     const { ownStream } = this.#context;

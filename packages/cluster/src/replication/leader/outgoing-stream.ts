@@ -11,7 +11,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
-import type { ChangeRange, Comparison, Keys } from '../changes.ts';
+import type { ChangeRange, Comparison, GatherSource, Keys } from '../changes.ts';
 import { EntriesWriter } from '../codec/entries.ts';
 import type { StreamName } from '../marks.ts';
 import type { Append, AppendRequest, ProbeRequest, Inventory, CatchUp, Piece, PartitionTerm } from '../messages.ts';
@@ -33,6 +33,7 @@ export type Progress =
    */
   | {
       readonly phase: 'gathering';
+      readonly source: GatherSource;
       readonly inventory: Inventory;
       /** The first key of the next page of records to request from the follower. */
       readonly from: Uint8Array;

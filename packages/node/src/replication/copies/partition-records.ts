@@ -200,8 +200,7 @@ export class PartitionRecords {
     const merge = (): void => {
       const hint = decodeRecord(bytes, keyEnd, end);
       const local = hint.siblings.length > 1 ? recordStore.record(key) : undefined;
-      const record = encodeRecord(withoutDeadSiblings(hint, local, horizon));
-      this.#merge(key, record, 0, record.length, recordStore);
+      this.mergeRecord(key, withoutDeadSiblings(hint, local, horizon), recordStore);
     };
     recordStore.running.begin(0);
     try {
@@ -225,31 +224,12 @@ export class PartitionRecords {
     }
   }
 
-  /**
-   * Merges a page of another replica's records into the local ones, blocking on the disk, and passes each resulting
-   * change to `changed`. Returns false if it stopped part-way.
-   */
-  gather(page: Changes, recordStore: RecordStore, changed: (changes: Changes) => void): boolean {
-    for (const reader = new ChangeReader(page); reader.next(); ) {
-      if (reader.isRange || reader.isAbsent) continue;
-      const { bytes, keyStart, keyEnd, end } = reader;
-      recordStore.running.begin(0);
-      try {
-        this.#engine.withLoaded(() =>
-          this.#merge(new EngineKey().aimAt(bytes, keyStart, keyEnd), bytes, keyEnd, end, recordStore),
-        );
-      } catch (error) {
-        if (error instanceof Refusal || error instanceof DamageError) return false;
-        throw error;
-      } finally {
-        const written = recordStore.running.end();
-        if (written !== undefined) changed(changesIn(written));
-      }
-    }
-    return true;
+  mergeRecord(key: EngineKey, record: TorcRecord, recordStore: RecordStore): void {
+    const bytes = encodeRecord(record);
+    this.mergeBytes(key, bytes, 0, bytes.length, recordStore);
   }
 
-  #merge(key: EngineKey, bytes: Uint8Array, start: number, end: number, recordStore: RecordStore): void {
+  mergeBytes(key: EngineKey, bytes: Uint8Array, start: number, end: number, recordStore: RecordStore): void {
     const isNone = this.#engine.read(key, this.#view) && isAbsent(this.#view.bytes, this.#view.start);
     if (isNone) this.#putter.put(key, bytes, start, end);
     else recordStore.mergeBytes(key, bytes.subarray(start, end));

@@ -1,0 +1,20 @@
+/**
+ * Only a winning version may be a collection. The collector frees the pages of any other, so its head must never become
+ * visible again. A merge prefers the tombstone to the version that it replaces, so the result spreads.
+ */
+import { orderStamp, type Sibling, type TorcRecord } from './record.ts';
+
+const NO_BYTES = new Uint8Array(0);
+
+/** Returns the record with a tombstone in place of each collection that is not its winning version. */
+export function withoutLosingCollections(record: TorcRecord): TorcRecord {
+  const isLoser = ({ type }: Sibling, at: number): boolean => at > 0 && type !== undefined;
+  if (!record.siblings.some(isLoser)) return record;
+  return { ...record, siblings: record.siblings.map((one, at) => (isLoser(one, at) ? tombstoneOf(one) : one)) };
+}
+
+function tombstoneOf(version: Sibling): Sibling {
+  const { dot, id } = version;
+  const firstStamp = orderStamp(version);
+  return { dot, tombstone: true, ...(id && { id }), ...(firstStamp !== dot.stamp && { firstStamp }), value: NO_BYTES };
+}

@@ -1,0 +1,80 @@
+/** Every way of copying, moving or dropping a partition includes the pages of its collections. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { openChanges } from '@torc/cluster/moves/open-changes';
+import type { Layout } from '@torc/cluster/topology/database-layout';
+import { DatabaseApi } from '@torc/node/admin/database-api';
+import { GrowthApi } from '@torc/node/admin/growth-api';
+import { askAt } from '../../src/bugs/list-client.ts';
+import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
+import { askGrowth } from '../../src/cluster/operator.ts';
+import { assertList, assertSound, LIST, memberAt, pageCount, startRing, until } from './list-ring.ts';
+
+const KEYS = Array.from({ length: 8 }, (_, n) => `list${n}`);
+
+async function fill(world: ClusterWorld, db = 0): Promise<void> {
+  await askAt(world, memberAt(world, 0), `SELECT ${db}`, ...KEYS.map((key) => `RPUSH ${key} ${LIST}`));
+  await world.pass(200);
+}
+
+function allPages({ members }: ClusterWorld, db = 0): number {
+  return members.reduce((sum, member) => sum + pageCount(member, db), 0);
+}
+
+async function assertLists(world: ClusterWorld): Promise<void> {
+  await assertSound(world);
+  for (const key of KEYS) await assertList(world, key, LIST);
+}
+
+async function setLayout(world: ClusterWorld, layout: Layout): Promise<string> {
+  const at = memberAt(world, 0);
+  const api = new DatabaseApi(at.running, new GrowthApi(at.running, at.clock), at.clock);
+  return JSON.stringify(await world.settle(at.serve(() => api.setLayout([1], layout), 20_000)));
+}
+
+test('pages follow their partitions to a new member and through splits, and are never keys', async () => {
+  const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 1, partitionsPerMember: 2 });
+  await fill(world);
+  const pages = allPages(world);
+  assert.ok(pages > 3 * 5 * KEYS.length);
+  const node = { id: 'a4', host: 'a4', rack: 'r', dc: 'a', weight: 100, address: 'a4' };
+  await world.settle(askGrowth(memberAt(world, 0), (growth) => growth.apply({ kind: 'add', node })));
+  await until(world, 'the move ends', () => world.members.length === 4 && openChanges(world.topology).length === 0);
+  await until(world, 'the partitions split', () => world.topology.partitionBits === 3);
+  await until(world, 'the former replicas are dropped', () => allPages(world) === pages);
+  await assertLists(world);
+  assert.ok(pageCount(memberAt(world, 3)) > 0);
+  const [keys = ''] = await askAt(world, memberAt(world, 3), 'KEYS *');
+  assert.deepEqual(keys.split(' ').sort(), KEYS);
+});
+
+test('pages are sent as tables to a member that has lost its disk, and survive a crash of all members', async () => {
+  const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 1, always: ['small-ranges-go-as-tables'] });
+  await fill(world);
+  const [first, second, filled] = [memberAt(world, 0), memberAt(world, 1), memberAt(world, 2)];
+  for (const member of world.members) member.crash('dropped');
+  await world.start();
+  await assertLists(world);
+  for (const { running } of [first, second]) await world.settle(running.node.engine.flush());
+  filled.loseDisk();
+  await world.settle(filled.start());
+  await assertLists(world);
+  assert.equal(pageCount(filled), pageCount(first));
+  assert.ok(filled.running.leaders.transfers.receiver.receivedBytes > KEYS.length * 1000);
+});
+
+test('an emptied database changes its layout once its pages are freed, even if their ids were forgotten', async (t) => {
+  const world = await startRing({ racks: ['r', 'r', 'r', 'r'], partitionBits: 2, buckets: ['default', 'changing'] });
+  await fill(world, 1);
+  assert.match(await setLayout(world, 'unsharded'), /database 1 has keys/);
+  for (const { running } of world.members) t.mock.method(running.node.collector.garbage, 'add', () => {});
+  await askAt(world, memberAt(world, 0), 'SELECT 1', 'FLUSHDB');
+  await world.pass(1000);
+  t.mock.restoreAll();
+  assert.ok(allPages(world, 1) > 0);
+  assert.doesNotMatch(await setLayout(world, 'unsharded'), /refused/);
+  assert.equal(allPages(world, 1), 0);
+  await world.pass(1500);
+  await fill(world, 1);
+  for (const key of KEYS) await assertList(world, key, LIST, 1);
+});

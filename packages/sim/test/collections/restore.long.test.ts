@@ -1,0 +1,130 @@
+/** Replicas that are merged take each collection whole from one of them. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { checkCollections } from '@torc/node/collector/check-collections';
+import { AtomicFile } from '@torc/node/membership/atomic-file';
+import { eachRecordNow } from '@torc/node/replication/copies/record-scan';
+import { bucketRange } from '@torc/node/store/ranges';
+import { RecordPutter } from '@torc/node/store/record-putter';
+import { EngineKey, pageBucketOf } from '@torc/storage/key';
+import { askAt, elements } from '../../src/bugs/list-client.ts';
+import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
+import type { SimMember } from '../../src/cluster/sim-member.ts';
+import { assertList, assertSound, LIST, memberAt, startRing, until } from './list-ring.ts';
+
+const SHAPE = { racks: ['r', 'r', 'r'], partitionBits: 0 };
+/** Larger than one message of a merge or a full copy, so that both can be interrupted. */
+const BULK = Array.from({ length: 3 }, (_, n) => String(n).repeat(150_000)).join(' ');
+const MORE = elements('more', 60);
+const LATER = `${LIST.split(' ').slice(70).join(' ')} ${MORE}`;
+
+/** Restores all members, but starts none. Only the backup of member `newest` has the list as `LATER`. */
+async function restoredRing(newest: number, created = LIST): Promise<ClusterWorld> {
+  const world = await startRing(SHAPE);
+  const first = memberAt(world, 0);
+  await askAt(world, first, `RPUSH list ${LIST}`, `RPUSH deleted ${LIST}`, `RPUSH same ${LIST}`);
+  await world.pass(200);
+  const early = world.members.map((member) => member.copyDisk());
+  await askAt(world, first, 'LPOP list 70', `RPUSH list ${MORE}`, 'DEL deleted', `RPUSH created ${created}`);
+  await world.pass(1000);
+  const backups = early.with(newest, memberAt(world, newest).copyDisk());
+  for (const [at, member] of world.members.entries()) {
+    member.restoreDisk(backups[at] ?? assert.fail());
+    await world.settle(new AtomicFile(member.disk, 'cluster/restored').save(Uint8Array.of(1)));
+  }
+  return world;
+}
+
+function leaderOf({ members }: ClusterWorld): SimMember | undefined {
+  return members.find(({ actor, member }) => member?.router.leaderOf(0) === actor);
+}
+
+for (const newest of [0, 2]) {
+  test(`backups from different moments give the newest version of each list (member ${newest} has it)`, async () => {
+    const world = await restoredRing(newest);
+    await world.start();
+    await assertSound(world);
+    const wanted = { list: LATER, deleted: '', same: LIST, created: LIST };
+    for (const [key, list] of Object.entries(wanted)) await assertList(world, key, list);
+  });
+}
+
+test('a member that starts late does not mix its pages into a list that has changed since the restore', async () => {
+  const world = await restoredRing(2);
+  const late = memberAt(world, 2);
+  await world.start([late.id]);
+  await world.pass(15_000);
+  assert.deepEqual(await askAt(world, memberAt(world, 0), 'LPUSH list new'), ['151']);
+  await world.settle(late.start());
+  await assertSound(world);
+  await assertList(world, 'list', `new ${LIST}`);
+  await assertList(world, 'created', LIST);
+});
+
+function stateOf({ member }: SimMember): string | undefined {
+  return member?.leaders.leadership?.maintenance.reportOf(0)?.state;
+}
+
+test('a replica that could be elected has valid trees throughout a merge, even if a member crashes', async () => {
+  const interrupted: string[] = [];
+  for (const newest of [0, 1]) {
+    // Only two members start, so neither can serve before the other has the merged records.
+    const world = await restoredRing(newest, BULK);
+    const pair = world.members.slice(0, 2);
+    await world.settle(Promise.all(pair.map((member) => member.start())));
+    const checked = new Map<SimMember, number>();
+    const areValid = (): boolean => {
+      for (const member of pair.filter((one) => stateOf(one) === 'old' || stateOf(one) === 'whole')) {
+        const { engine } = member.running.node;
+        if (checked.get(member) !== engine.openBatch) assert.deepEqual(checkCollections(engine).broken, [], member.id);
+        checked.set(member, engine.openBatch);
+      }
+      return true;
+    };
+    const isHalfWay = (member: SimMember): boolean =>
+      member.running.node.holds.building.size > 0 || (stateOf(member) === 'behind' && member !== pair[newest]);
+    await until(world, 'a list is half copied', () => areValid() && pair.some(isHalfWay), 1);
+    const victim = pair.find(isHalfWay) ?? assert.fail();
+    interrupted.push(stateOf(victim) ?? '');
+    victim.crash('process');
+    await world.settle(victim.start());
+    await until(world, 'the merge ends', () => areValid() && pair.every((one) => stateOf(one) === 'whole'), 1);
+    await world.start();
+    await assertSound(world);
+    await assertList(world, 'list', LATER);
+  }
+  assert.deepEqual(interrupted.sort(), ['behind', 'old'], 'both a merging leader and its follower were interrupted');
+});
+
+/** Deletes one page of the only collection, behind the back of replication. */
+function losePage({ running }: SimMember): void {
+  const { engine } = running.node;
+  const keys: Uint8Array[] = [];
+  eachRecordNow(engine, [bucketRange(pageBucketOf(0))], (at) => keys.push(at.keyBytes.slice(at.keyStart, at.keyEnd)));
+  const key = keys[3] ?? assert.fail('the list has too few pages');
+  new RecordPutter(engine).putAbsent(new EngineKey().aimAt(key, 0, key.length));
+}
+
+test('a repair brings back a page that the leader has lost', async () => {
+  const world = await startRing(SHAPE);
+  await askAt(world, memberAt(world, 0), `RPUSH list ${LIST}`);
+  const leader = leaderOf(world) ?? assert.fail();
+  losePage(leader);
+  assert.match((await askAt(world, leader, 'LRANGE list 0 -1')).join(), /^DAMAGED/);
+  const follower = world.members.find((member) => member !== leader) ?? assert.fail();
+  leader.running.leaders.leadership?.maintenance.repair(0, follower.actor, 'merge');
+  leader.running.leaders.wake();
+  await assertSound(world);
+  await assertList(world, 'list', LIST);
+});
+
+test('a list that no replica has whole answers DAMAGED, and can be deleted', async () => {
+  const world = await startRing(SHAPE);
+  const first = memberAt(world, 0);
+  await askAt(world, first, `RPUSH list ${LIST}`);
+  await world.pass(200);
+  for (const member of world.members) losePage(member);
+  const [read = '', deleted] = await askAt(world, first, 'LRANGE list 0 -1', 'DEL list');
+  assert.deepEqual([read.split(' ')[0], deleted], ['DAMAGED', '1']);
+  await assertSound(world);
+});
