@@ -38,6 +38,9 @@ export class Session {
   /** The connection's subscriptions. Created by its first subscription. */
   subscriber: Subscriber | undefined;
 
+  /** The blocking command that has no reply yet. */
+  blocked: { readonly hasWaited: boolean; end(error?: string): void } | undefined;
+
   readLevel: Level = 'quorum';
   writeLevel: Level = 'quorum';
   /** Whether TORC.LEVEL has set `readLevel`, which then takes precedence over READONLY. */

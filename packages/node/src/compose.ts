@@ -26,6 +26,8 @@ import {
 import { Collector } from './collector/collector.ts';
 import { standaloneCollectorScope } from './collector/collector-scope.ts';
 import { standaloneScope } from './expiry/expiry-scope.ts';
+import { Waiters } from './blocking/waiters.ts';
+import { Waits } from './blocking/waits.ts';
 import { ExpirySweep } from './expiry/expiry-sweep.ts';
 import { Expirer } from './store/expirer.ts';
 import { resetMarks } from './replication/copies/reset-marks.ts';
@@ -202,7 +204,15 @@ export async function composeParts(
   }
   const keyspace = new Keyspace(recordStore);
   const parts = { ports, clock, engine, pacer, recordStore, expirer, sweep, collector, broker, stamps, holds };
-  return { ...parts, keyspace, identity: { actor, boot }, limits, buckets };
+  return { ...parts, ...blockingParts(parts, actor), keyspace, identity: { actor, boot }, limits, buckets };
+}
+
+function blockingParts(
+  { ports: { clock, probe }, engine, recordStore }: Pick<NodeParts, 'ports' | 'engine' | 'recordStore'>,
+  actor: number,
+): Pick<NodeParts, 'waiters' | 'waits'> {
+  const waiters = new Waiters({ clock, engine, recordStore });
+  return { waiters, waits: new Waits({ clock, probe, actor, waiters }) };
 }
 
 function recordBugs({ probe }: NodePorts): Pick<RecordStoreParts, 'dropsSiblings' | 'reusesIds' | 'keepsType'> {

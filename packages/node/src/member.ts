@@ -20,6 +20,7 @@ import { LeaderRing, type LeaderRingParts } from './replication/leader-ring.ts';
 import type { LeaderPlacement, WithoutMajority, CommandRunner } from './request.ts';
 import { Router } from './routing/router.ts';
 import { ScriptBroadcast } from './routing/script-broadcast.ts';
+import { WaitRelay } from './routing/wait-relay.ts';
 import type { RecordStore } from './store/record-store.ts';
 import type { StampSource } from './time/stamp-source.ts';
 import type { Needs } from './shared-parts.ts';
@@ -152,19 +153,20 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const heat = new HeatBalancer({ ...parts, ...shared, ...core, disk, gossip, affinity });
   const scans = new RingScan({ ...core, clock, node, cursors: new Cursors(ring.topology.clusterId) });
   const relay = new Relay({ ...shared, stamps, broker: parts.broker, life: start.life });
+  const waitRelay = new WaitRelay({ ...shared, router, life: start.life });
   new SplitProposer({ ...shared, changes, perMember: membership.partitionsPerMember }).begin();
   new CollectionsUpgrade({ ...shared, changes }).guard(recordStore.gate);
   serveFetches(peers.handlers, node);
   deleteAsLeader(parts, core);
   for (const part of [peers, startCheck, mover]) part.begin();
   const begin = (runner: CommandRunner): void => {
-    for (const part of [router, scripts]) part.begin(runner);
+    for (const part of [router, scripts, waitRelay]) part.begin(runner);
     leaders.begin();
   };
   const leave = async (): Promise<void> => {
     mover.close();
     await leaders.recovery.handOver();
-    for (const sender of [heat, leaders, startCheck, users, functions, relay, peers]) sender?.close();
+    for (const sender of [heat, leaders, startCheck, users, functions, relay, waitRelay, peers]) sender?.close();
     await transport.close();
     leaders.noteStop();
   };

@@ -2,6 +2,8 @@
 import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
 import type { Engine } from '@torc/storage/engine';
+import type { Waiters } from './blocking/waiters.ts';
+import type { Waits } from './blocking/waits.ts';
 import type { Bucket } from './bucket.ts';
 import type { Collector } from './collector/collector.ts';
 import type { ExpirySweep } from './expiry/expiry-sweep.ts';
@@ -52,6 +54,8 @@ export interface NodeParts {
   readonly stamps: StampSource;
   readonly keyspace: Keyspace;
   readonly holds: KeyHolds;
+  readonly waiters: Waiters;
+  readonly waits: Waits;
   readonly identity: NodeIdentity;
   readonly limits: NodeLimits;
   readonly buckets: readonly Bucket[];

@@ -4,6 +4,7 @@ import type { Level } from '@torc/base/level';
 import type { Demand } from '@torc/cluster/quorum/demand';
 import type { EngineKey } from '@torc/storage/key';
 import type { ScriptAction } from '@torc/wire/peer/script-messages';
+import type { Interest } from './blocking/waiters.ts';
 import type { Keyspace } from './store/keyspace.ts';
 import type { Rejected } from './outcome.ts';
 
@@ -166,8 +167,9 @@ export interface CommandResult {
    * a retry after a failover.
    */
   readonly isForeseen: boolean;
-  /** Whether the command ran a script. Its reply is then kept for a retry even if it is long. */
   readonly ranScript: boolean;
+  /** Whether the reply is kept for a retry even if it is long, as after a script or a change of a collection. */
+  readonly keepsLongReply: boolean;
 }
 
 /** Executes commands on this node's records. Implemented by the server. */
@@ -186,6 +188,8 @@ export interface CommandRunner {
    * current value. Returns `undefined` for any other command.
    */
   hintableKeys(body: Uint8Array): readonly EngineKey[] | undefined;
+  /** Returns the condition for which a blocking command waits. Throws a `CodecError` for any other body. */
+  interestOf(body: Uint8Array): Interest;
   /** Repeats a SCRIPT subcommand that a peer has received. Returns whether a running script was killed. */
   manageScripts(action: ScriptAction, source: Uint8Array): boolean;
 }

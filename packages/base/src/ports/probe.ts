@@ -110,6 +110,10 @@ export const PLANTED_BUGS = [
   'patch-first-in-memtable',
   'join-omits-tail-pages',
   'copy-answers-between-pieces',
+  'timeout-overtakes-take',
+  'two-takes-at-once',
+  'waiter-not-renewed',
+  'long-reply-not-kept',
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];

@@ -13,6 +13,7 @@ import { BatchWaits } from '@torc/storage/commit-log/batch-waits';
 import type { Reply } from '@torc/wire/resp/reply';
 import { catalogOf } from '../acl/catalog-of.ts';
 import { argsFrom, type Words } from '../args.ts';
+import { type BlockingCommand, isBlocking, timeoutOf } from '../blocking/interest.ts';
 import { Call, type CommandServer } from '../call.ts';
 import type { Command, Prepared } from '../command.ts';
 import { DATA_COMMANDS } from '../data-commands.ts';
@@ -28,6 +29,7 @@ import type { ScriptWorkers } from '../scripting/lua/bridge.ts';
 import { Scripts } from '../scripting/scripts.ts';
 import { Session } from '../session.ts';
 import { CommandTable } from '../table/command-table.ts';
+import { BlockedCall } from '../waiting/blocked-call.ts';
 import { ReplyValues } from './reply-values.ts';
 
 /**
@@ -45,6 +47,8 @@ export interface EmbeddedCaller {
   mayHaveBegun: boolean;
   /** Throws if the call has timed out or was aborted. */
   check(): void;
+  /** Registers a listener for the moment at which the call times out or is aborted. */
+  whenCut(listener: () => void): void;
 }
 
 export class EmbeddedCommands {
@@ -101,6 +105,10 @@ export class EmbeddedCommands {
     call.begin();
     const command = dispatch(call, this.#table);
     if (command === undefined) return this.#reply.take();
+    if (isBlocking(command)) {
+      const timeoutMs = timeoutOf(command, args);
+      if (timeoutMs !== undefined) return this.#block(call, command, timeoutMs, caller);
+    }
     if (ringHost !== undefined && command.publishes !== true) return this.#askRing(call, command, ringHost, caller);
     return this.#run(call, command, caller, () => this.ask(words, db, level, caller));
   }
@@ -136,6 +144,27 @@ export class EmbeddedCommands {
       // The read saw a write that was then rolled back because the disk is full, so repeat it.
       return again();
     });
+  }
+
+  /** Runs a blocking command. It stops waiting when the caller's deadline passes, or when the caller aborts. */
+  #block(call: Call, command: BlockingCommand, timeoutMs: number, caller: EmbeddedCaller): Promise<Reply> {
+    this.#idle = undefined;
+    caller.mayHaveBegun = true;
+    return new Promise((resolve) => {
+      const blocked = new BlockedCall(call, command, timeoutMs, {
+        settle: ({ reply, waitBatch }) => {
+          this.#reply.raw(reply.slice());
+          resolve(this.#whenDurable(this.#reply.take(), waitBatch));
+        },
+      });
+      blocked.start();
+      caller.whenCut(() => blocked.end());
+    });
+  }
+
+  async #whenDurable(reply: Reply, batch: number): Promise<Reply> {
+    if (batch <= this.#server.node.engine.durableBatch || (await this.batches.wait(batch))) return reply;
+    throw new Refusal('disk-full', 'the disk is full: nothing was written');
   }
 
   async #askRing(call: Call, command: Command, ringHost: RingAccess, caller: EmbeddedCaller): Promise<Reply> {

@@ -36,6 +36,7 @@ const MOVES = {
 const WAITS = {
   ...MOVES,
   flags: ['denyoom', 'noscript', 'blocking'],
+  categories: ['list', 'blocking'],
   blocking: blocksOnSource(LIST),
 } satisfies Partial<Row>;
 

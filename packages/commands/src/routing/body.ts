@@ -3,6 +3,7 @@
  * begins with a format version. Numbers are varints.
  *
  *     command      version u8 | kind u8, plus 0x80 for RESP3 | database | argument count | their lengths | their bytes
+ *     take         like `command`: an attempt of a blocking command, before or after its client has waited
  *     transaction  version u8 | kind u8 | count of watched keys | each: database, timestamp, 1 if it had a value,
  *                  length, bytes | count of commands | each: the fields of `command` from `database` onwards
  *     with scripts  `SCRIPT_VERSION` u8 | kind u8 | the context of `script-context.ts` | the rest of one of the above
@@ -41,6 +42,8 @@ const SCRIPT_VERSION = 3;
 
 export const COMMAND = 0;
 export const TRANSACTION = 1;
+export const FIRST_TAKE = 2;
+export const WOKEN_TAKE = 3;
 
 const RESP3 = 0x80;
 
@@ -70,6 +73,13 @@ export function commandBody(args: CommandArgs, db: number, protocol: 2 | 3, pick
   body[0] = VERSION;
   body[1] = kindByte(COMMAND, protocol);
   writeArgs(body, writeVarint(body, HEAD_BYTES, db), args, picks);
+  return body;
+}
+
+/** Like `commandBody`, for an attempt of a blocking command. See `Call.isWoken` and `empty-take.ts`. */
+export function takeBody(args: CommandArgs, db: number, protocol: 2 | 3, isWoken: boolean): Uint8Array {
+  const body = commandBody(args, db, protocol);
+  body[1] = kindByte(isWoken ? WOKEN_TAKE : FIRST_TAKE, protocol);
   return body;
 }
 

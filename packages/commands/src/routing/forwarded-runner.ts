@@ -4,21 +4,24 @@
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
+import type { Interest } from '@torc/node/blocking/waiters';
 import type { CommandResult, CommandRunner, LeaderApi } from '@torc/node/request';
 import type { Keyspace } from '@torc/node/store/keyspace';
 import type { EngineKey } from '@torc/storage/key';
 import type { ScriptAction } from '@torc/wire/peer/script-messages';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { interestOf, isBlocking } from '../blocking/interest.ts';
 import { Call, type CommandServer } from '../call.ts';
 import type { Command, Prepared } from '../command.ts';
-import { dispatch } from '../dispatch.ts';
+import { arityFits, dispatch } from '../dispatch.ts';
 import { execute } from '../execute.ts';
 import { Session } from '../session.ts';
 import type { CommandTable } from '../table/command-table.ts';
 import { commandKeys } from '../table/keys.ts';
 import { Transaction } from '../transaction.ts';
-import { BodyArgs, BodyReader, COMMAND, resultOf, resultWith, TRANSACTION } from './body.ts';
 import { MAX_FORWARDED_REPLY_BYTES, TOO_LONG } from './forwarded-reply.ts';
+import { BodyArgs, BodyReader, FIRST_TAKE, resultOf, resultWith, TRANSACTION, WOKEN_TAKE } from './body.ts';
+import { appendResolved } from './empty-take.ts';
 import { Resend } from './script-context.ts';
 import { unroutable } from './shared-arc.ts';
 
@@ -35,18 +38,40 @@ export class ForwardedRunner implements CommandRunner {
    */
   readonly #prepared = new WeakMap<Uint8Array, Prepared>();
   readonly #skipsLayoutCheck: boolean;
+  readonly #dropsLongReplies: boolean;
+  /** The session in which the conditions of waiters are evaluated. It never gets a reply. */
+  readonly #waitersSession = new Session(new ReplyBuffer());
   #call: Call;
+  /** The kind of the body that was decoded last. */
+  #kind = 0;
+  /** Whether that body has a command that opens collections. */
+  #opensCollections = false;
 
   constructor(server: CommandServer, table: CommandTable) {
     this.#server = server;
     this.#table = table;
     this.#skipsLayoutCheck = server.node.probe.planted('leader-ignores-database-layout');
+    this.#dropsLongReplies = server.node.probe.planted('long-reply-not-kept');
     this.#call = this.#newCall();
   }
 
   hintableKeys(body: Uint8Array): readonly EngineKey[] | undefined {
     const command = this.#decode(body);
     return command?.isHintable(this.#args) === true ? commandKeys(command, this.#call) : undefined;
+  }
+
+  interestOf(body: Uint8Array): Interest {
+    // The arguments are kept, and `body` is a part of a larger message.
+    const reader = new BodyReader(body.slice());
+    const args = new BodyArgs();
+    const call = new Call(this.#server, this.#waitersSession, args);
+    call.db = reader.varint();
+    reader.args(args);
+    const command = this.#table.find(args.bytes, args.starts[0] as number, args.ends[0] as number);
+    if (command === undefined || !isBlocking(command) || !arityFits(command, args.count)) {
+      throw new CodecError('a waiter must have a blocking command');
+    }
+    return interestOf(call, command);
   }
 
   manageScripts(action: ScriptAction, source: Uint8Array): boolean {
@@ -70,6 +95,7 @@ export class ForwardedRunner implements CommandRunner {
     const isAdmitted = command !== undefined && this.#admits(partition, command);
     const waiting = isAdmitted ? execute(call, command, this.#prepared.get(body)) : undefined;
     if (waiting !== undefined) return this.#remember(body, waiting);
+    if (isAdmitted && this.#kind === FIRST_TAKE) appendResolved(call, command);
     const { outbox } = call.session;
     const ranScript = call.scriptContext !== undefined;
     if (ranScript) writeResend(call, command);
@@ -90,6 +116,7 @@ export class ForwardedRunner implements CommandRunner {
       pendingBatch: call.waitBatch > node.agreedBatch ? call.waitBatch : 0,
       isForeseen: !published && command?.writes === true && command.replyIfChanged(this.#args) !== undefined,
       ranScript,
+      keepsLongReply: ranScript || (this.#opensCollections && !this.#dropsLongReplies),
       heldBy: call.heldBy && laterReply(call.heldBy, reply.protocol, tookUs),
     };
   }
@@ -118,12 +145,15 @@ export class ForwardedRunner implements CommandRunner {
     call.session.transaction = undefined;
     call.scriptContext = undefined;
     call.begin();
+    this.#opensCollections = false;
     try {
       const reader = new BodyReader(body);
       call.reply.protocol = reader.protocol;
       call.scriptContext = reader.context;
+      call.isWoken = reader.kind === WOKEN_TAKE;
+      this.#kind = reader.kind;
       if (reader.kind === TRANSACTION) return this.#decodeTransaction(reader);
-      if (reader.kind !== COMMAND) throw new CodecError('unknown kind of command');
+      if (reader.kind > WOKEN_TAKE) throw new CodecError('unknown kind of command');
       call.db = reader.varint();
       reader.args(this.#args);
     } catch (error) {
@@ -131,7 +161,13 @@ export class ForwardedRunner implements CommandRunner {
       call.reply.error(`ERR malformed forwarded command: ${error.message}`);
       return undefined;
     }
-    return dispatch(call, this.#table);
+    return this.#dispatch();
+  }
+
+  #dispatch(): Command | undefined {
+    const command = dispatch(this.#call, this.#table);
+    if (command?.opensCollections === true) this.#opensCollections = true;
+    return command;
   }
 
   /** Rebuilds the client's transaction, and returns EXEC. */
@@ -142,7 +178,7 @@ export class ForwardedRunner implements CommandRunner {
     for (let left = reader.varint(); left > 0; left -= 1) {
       const db = reader.varint();
       reader.args(this.#args);
-      const command = dispatch(this.#call, this.#table);
+      const command = this.#dispatch();
       if (command === undefined) return undefined;
       transaction.enqueue(command, this.#args, db);
     }

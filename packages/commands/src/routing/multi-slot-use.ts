@@ -17,6 +17,7 @@ export function noteMultiSlotUse(call: Call, command: Command): void {
 /** Whether a ring runs this call only if all its keys share a slot, instead of splitting it among the leaders. */
 function needsOneSlot(call: Call, command: Command): boolean {
   if (command.script !== undefined) return Number(call.int64(2)) > 1;
+  if (command.blocking?.forKey !== undefined) return false;
   if (command.runsQueue !== true) return command.acrossSlots === undefined && hasSeveralKeys(command, call.args);
   if ((call.session.transaction?.watched.length ?? 0) > 0) return true;
   return queuedCalls(call).some((one) => hasKeys(one) && !one.command.isSeparable(one.call.args));

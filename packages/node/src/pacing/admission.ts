@@ -98,6 +98,13 @@ export class Admission {
     this.#excessEnd = this.#receivedBytes;
   }
 
+  /** Treats the unprocessed commands as if they had just arrived. */
+  restart(nowMs: number): void {
+    this.#arrivals.splice(0, Infinity, { end: this.#receivedBytes, atMs: nowMs });
+    this.#answeredMs = nowMs;
+    this.#piledUpMs = Number.NEGATIVE_INFINITY;
+  }
+
   commitsLag(committingSinceMs: number, nowMs: number): boolean {
     return nowMs - committingSinceMs > this.#budgetMs * COMMIT_SHARE;
   }

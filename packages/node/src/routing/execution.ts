@@ -217,9 +217,9 @@ export class Execution {
   }
 
   /** Returns the reply to replicate with a command's changes, if a retry needs it and it is not too long. */
-  #keptReply({ isForeseen, ranScript, reply }: CommandResult): Uint8Array | undefined {
+  #keptReply({ isForeseen, keepsLongReply, reply }: CommandResult): Uint8Array | undefined {
     if (isForeseen) return undefined;
-    const fits = reply.length <= LEADER_LIMITS.shortReplyBytes || (ranScript && this.#parts.acceptsLongReplies());
+    const fits = reply.length <= LEADER_LIMITS.shortReplyBytes || (keepsLongReply && this.#parts.acceptsLongReplies());
     return fits ? reply.view() : undefined;
   }
 

@@ -135,6 +135,8 @@ export class RecordStore {
   onWrite: ((key: EngineKey) => void) | undefined;
   /** Like `onWrite`. It is set while a long script holds keys (`key-holds.ts`). */
   onWriteWhileHeld: ((key: EngineKey) => void) | undefined;
+  /** Like `onWrite`. It is set while clients wait for keys (`blocking/waiters.ts`). */
+  onWriteWhileWaiting: ((key: EngineKey) => void) | undefined;
   readonly #values = new ValueCopier();
   /**
    * Copies the values of transactions into their records. One instance serves all transactions, because consecutive
@@ -401,6 +403,7 @@ export class RecordStore {
   #announce(key: EngineKey): void {
     this.onWrite?.(key);
     this.onWriteWhileHeld?.(key);
+    this.onWriteWhileWaiting?.(key);
   }
 
   /**

@@ -75,6 +75,8 @@ export interface ServerInfo extends CommandServer, Clients {
   shutdown(): void;
   refusedBatches: number;
   connections(): number;
+  /** The number of connections that wait in a blocking command. */
+  blockedClients: number;
   totalConnections: number;
   refusedConnections: number;
   /** The number of connections closed for malformed or oversized input. */
@@ -107,10 +109,11 @@ export interface ServerInfo extends CommandServer, Clients {
   clients(): readonly ClientFacts[];
 }
 
-type Count = 'totalConnections' | 'refusedConnections' | 'brokenInput' | 'totalCommands' | 'overloaded';
+type Count = 'blockedClients' | 'totalConnections' | 'refusedConnections' | 'brokenInput' | 'totalCommands' | 'overloaded';
 
 export function countsAtStart(): Pick<ServerInfo, Count> {
   return {
+    blockedClients: 0,
     totalConnections: 0,
     refusedConnections: 0,
     brokenInput: 0,

@@ -1,4 +1,5 @@
 /** Passes the commands of one connection to `execute`, immediately or after a wait, or routes them to other nodes. */
+import { type BlockingCommand, isBlocking, timeoutOf } from '@torc/commands/blocking/interest';
 import type { Call } from '@torc/commands/call';
 import type { Command, Prepared } from '@torc/commands/command';
 import { dispatch } from '@torc/commands/dispatch';
@@ -23,6 +24,8 @@ export interface WaitListener {
    */
   waits(isUnderWay: boolean): void;
   waited(wasUnderWay: boolean): void;
+  /** Starts a blocking command. The replies of all earlier commands have been written. */
+  blocks(command: BlockingCommand, timeoutMs: number): void;
 }
 
 export class Dispatcher {
@@ -80,9 +83,22 @@ export class Dispatcher {
   run(command: Command): boolean {
     const call = this.#call;
     if (call.session.lastCommand !== command.name) call.session.lastCommand = command.name;
+    if (isBlocking(command) && this.#blocks(command)) return false;
     if (!(this.#local === undefined ? this.#runHere(command) : this.#route(command, this.#local))) return false;
     this.#server.stats.ran(command, call);
     this.#show(command);
+    return true;
+  }
+
+  /** Starts or postpones a call that may block. Returns false if the call runs as an ordinary command. */
+  #blocks(command: BlockingCommand): boolean {
+    const timeoutMs = timeoutOf(command, this.#call.args);
+    if (timeoutMs === undefined) return false;
+    if (this.#ring.any && this.#ring.waitsBehind(command)) this.#decoder.rewind();
+    else if (!this.#isPaused(command)) {
+      this.#show(command);
+      this.#listener.blocks(command, timeoutMs);
+    }
     return true;
   }
 

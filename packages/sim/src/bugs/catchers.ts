@@ -19,6 +19,7 @@ import { CutRun } from '../runs/cut-run.ts';
 import { FlipRun } from '../runs/flip-run.ts';
 import { NodeRun } from '../runs/node-run.ts';
 import { FLUSHING_WEIGHTS, HARSH_TABLE_WEIGHTS, HARSH_WEIGHTS, type Weights } from '../runs/script.ts';
+import { runBlockingRing } from './blocking-ring.ts';
 import { runChangingLayout } from './changing-layout.ts';
 import { runCollectingRing } from './collecting-ring.ts';
 import { runCrashedRing } from './crashed-ring.ts';
@@ -102,6 +103,12 @@ function patchingRun(story: Parameters<typeof runPatchingRing>[0]): Catcher {
     run: async (seed, planted) => (await runPatchingRing(story, seed, planted)).violations,
   };
 }
+
+const blockingRun: Catcher = {
+  name: 'blocking run: no lost element or wake-up',
+  cost: 1,
+  run: async (seed, planted) => (await runBlockingRing({ seed, planted, faults: ['crash'] })).violations,
+};
 
 const scriptingRun: Catcher = {
   name: 'script run: once, or not at all if killed',
@@ -363,6 +370,10 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'patch-first-in-memtable': patchingRun('a follower flushes'),
   'join-omits-tail-pages': patchingRun('a leader is cut off'),
   'copy-answers-between-pieces': patchingRun('a follower gets pieces'),
+  'timeout-overtakes-take': blockingRun,
+  'two-takes-at-once': blockingRun,
+  'waiter-not-renewed': blockingRun,
+  'long-reply-not-kept': blockingRun,
 };
 
 export interface Catch {

@@ -86,10 +86,12 @@ export class EmbeddedNode implements NodeListener {
       cut(why);
       this.#ended(cut);
     }
+    this.node.waits.stop();
   }
 
   /** Waits for pending calls, then closes the node. The caller must ensure that no new calls arrive. */
   async close(): Promise<void> {
+    this.node.waits.stop();
     if (this.#open.size > 0) {
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve;

@@ -28,6 +28,7 @@ import { type ReachedPlacement, ROOMS, type ServedPartition } from './move-messa
 import { TOPIC_KINDS } from './pubsub-messages.ts';
 import { SCRIPT_ACTIONS } from './script-messages.ts';
 import type { KeysDigested, TreeNodes, TreeSubject } from './tree-messages.ts';
+import type { RefusedWait, WaitRequest } from './wait-messages.ts';
 
 type Kind = PeerMessage['kind'];
 type Body<K extends Kind> = Omit<Extract<PeerMessage, { kind: K }>, 'kind' | 'stamp'>;
@@ -67,6 +68,9 @@ const served = list(
   struct<ServedPartition>({ partition: u32, placement: u32, caughtUp: list(u32, 'replicas') }),
   'replicas',
 );
+const waitIds = list(u53, 'pageEntries');
+const waits = list(struct<WaitRequest>({ wait: u53, since: u53, body: document }), 'pageEntries');
+const refusedWaits = list(struct<RefusedWait>({ wait: u53, leader: u53 }), 'pageEntries');
 const load = {
   epoch: u53,
   commandsPerSecond: u32,
@@ -166,6 +170,8 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   'scripts-managed': [121, struct({ ...reply, hasKilled: flag })],
   'merge-functions': [122, struct({ ...request, document })],
   'functions-merged': [123, struct({ ...reply, document: optional(document) })],
+  wait: [140, struct({ life: u32, waits, ended: waitIds })],
+  wake: [141, struct({ woken: waitIds, refused: refusedWaits })],
   survey: [70, struct({ ...request, partitions: list(u32, 'replicas') })],
   surveyed: [71, struct({ ...reply, room: oneOf(ROOMS, 'room'), hasOldCopies: flag, served })],
   'take-stock': [72, struct({ ...request, partitions: list(u32, 'replicas') })],

@@ -17,6 +17,7 @@ import type { PubSubMessage } from './pubsub-messages.ts';
 import type { ScriptMessage } from './script-messages.ts';
 import type { PutSlice, SliceTaken } from './transfer-messages.ts';
 import type { TreeMessage } from './tree-messages.ts';
+import type { WaitMessage } from './wait-messages.ts';
 
 /** Requests the record that the receiver's replica stores for a key. */
 export interface Fetch extends Request {
@@ -303,6 +304,7 @@ export type PeerMessage =
   | LoadMessage
   | PubSubMessage
   | ScriptMessage
+  | WaitMessage
   | AskTime
   | Time
   | TakeStock

@@ -144,6 +144,19 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     hasStagedCopy: fc.boolean(),
     stored: few(fields({ db: u16, keys: u53, pages: u53, bytes: u53 })),
   }),
+  wait: fields({
+    kind: only('wait'),
+    stamp: u53,
+    life: u32,
+    waits: fc.array(fields({ wait: u53, since: u53, body: bytes }), { maxLength: 3 }),
+    ended: fc.array(u53, { maxLength: 3 }),
+  }),
+  wake: fields({
+    kind: only('wake'),
+    stamp: u53,
+    woken: fc.array(u53, { maxLength: 3 }),
+    refused: fc.array(fields({ wait: u53, leader: u53 }), { maxLength: 3 }),
+  }),
   publish: fields({ kind: only('publish'), stamp: u53, life: u32, sequence: u53, body: bytes }),
   'ask-subscribers': fields(
     { kind: only('ask-subscribers'), ...request, of: fc.constantFrom(...TOPIC_KINDS) },

@@ -7,6 +7,8 @@ import { clientKill } from './client-kill.ts';
 import { BAD_NAME, isClientName, MAX_NAME_BYTES } from './client-name.ts';
 import { clientLine, clientType, typeOf } from './clients.ts';
 
+const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
+
 export const client: AdminContainer = {
   name: 'client',
   since: '2.4.0',
@@ -143,7 +145,7 @@ export const client: AdminContainer = {
     unblock: {
       flags: ['admin', 'noscript', 'loading', 'stale'],
       since: '5.0.0',
-      summary: 'Always returns 0: Torc has no blocking commands, so no client needs unblocking.',
+      summary: 'Ends the wait of a blocked client, as if it had timed out or with an error.',
       complexity: 'O(log N)',
       syntax: 'client-id:integer [TIMEOUT | ERROR]',
       run(call): void {
@@ -152,8 +154,12 @@ export const client: AdminContainer = {
         if (args.count === 4 && !call.isWord(3, 'timeout') && !call.isWord(3, 'error')) {
           return reply.error('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
         }
-        if (call.int64(2) === undefined) return reply.error(NOT_AN_INTEGER);
-        reply.integer(0);
+        const id = call.int64(2);
+        if (id === undefined) return reply.error(NOT_AN_INTEGER);
+        const blocked = call.server.client(Number(id))?.session.blocked;
+        if (blocked?.hasWaited !== true) return reply.integer(0);
+        blocked.end(args.count === 4 && call.isWord(3, 'error') ? UNBLOCKED : undefined);
+        reply.integer(1);
       },
     },
     unpause: {

@@ -71,7 +71,7 @@ function clientFields(info: ServerInfo): InfoSection['fields'] {
   return {
     connected_clients: info.connections(),
     maxclients: info.maxConnections,
-    blocked_clients: 0,
+    blocked_clients: info.blockedClients,
     pubsub_clients: info.node.broker.subscriptions.subscribers,
   };
 }

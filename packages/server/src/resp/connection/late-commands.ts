@@ -119,6 +119,11 @@ export class LateCommands {
     return count;
   }
 
+  /** Call when the queued commands have waited only because their own client was blocked. */
+  restart(): void {
+    this.#admission.restart(this.#call.server.clock.monotonicMs());
+  }
+
   shareEnded(): void {
     this.#admission.shareEnded();
   }

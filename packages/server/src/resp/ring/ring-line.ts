@@ -64,7 +64,7 @@ export class RingLine {
   readonly #call: AdminCall;
   readonly #listener: RingLineListener;
   readonly #replies: ParkedReplies;
-  readonly #redirect: Redirect = (command) => movedReply(this.#call, command, this.departure);
+  readonly redirect: Redirect = (command) => movedReply(this.#call, command, this.departure);
 
   constructor(call: AdminCall, listener: RingLineListener) {
     this.departure = new Departure(call.ringHost);
@@ -99,6 +99,7 @@ export class RingLine {
     if (!this.#replies.any) return false;
     const { comesAfterAll, writes } = command;
     this.isWaiting =
+      command.blocking !== undefined ||
       comesAfterAll?.(this.#call.args) === true ||
       (this.#replies.mayConflict(writes) && this.#replies.conflicts(this.#keysOf(command), writes));
     return this.isWaiting;
@@ -141,7 +142,7 @@ export class RingLine {
     if (!isForwarded(call, command)) return this.#runOnRing(slot, host);
     slot.isPipelined = this.isPipelined;
     slot.endSample = server.stats.leaves(command, call);
-    forward(call, host, command, slot, this.#redirect);
+    forward(call, host, command, slot, this.redirect);
   }
 
   /** @internal The reply of a forwarded command has arrived. */

@@ -1,0 +1,202 @@
+/**
+ * One call of a blocking command, on the node that its client is connected to (`docs/internals/blocking.md`). The call
+ * alternates between rounds of takes and waiting, until a take has found something or the call is ended.
+ *
+ * 1. At most one take is under way, and none begins after `end`.
+ * 2. The timeout and `end` wait for the outcome of that take. If it has found something, that is the reply.
+ * 3. The client gets exactly one reply.
+ */
+import { asciiBytes } from '@torc/base/bytes';
+import type { Timer } from '@torc/base/ports/clock';
+import { MAX_WAIT_BYTES, type Wait } from '@torc/node/blocking/waits';
+import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { argsFrom, type CommandArgs, copyArgs } from '../args.ts';
+import { awaitedKeys, type BlockingCommand, interestOf } from '../blocking/interest.ts';
+import { Call } from '../call.ts';
+import { commandBody } from '../routing/body.ts';
+import { isEmptyTake, resolvedArgs } from '../routing/empty-take.ts';
+import { errorReply } from '../routing/outcome-reply.ts';
+import { isError } from '../routing/reply-parts.ts';
+import { CROSS_SLOT, SharedArc } from '../routing/shared-arc.ts';
+import { Session } from '../session.ts';
+import { JoinedReply } from './joined-reply.ts';
+import { type OnTaken, type Taken, takeAtLeader, takeHere } from './take.ts';
+
+/** The limits of one call are published in `docs/reference/limits.md`. */
+const MAX_KEYS = 1024;
+const MAX_ARGUMENT_BYTES: number = 1024 * 1024;
+
+const TOO_LARGE = `ERR a blocking command may have at most ${MAX_KEYS} keys and ${MAX_ARGUMENT_BYTES} bytes of arguments`;
+const TOO_MANY = `ERR the blocked clients of this node have used up their ${MAX_WAIT_BYTES} bytes: wait for fewer keys, or on another node`;
+const STOPPED = 'UNAVAILABLE the node is stopping: the command took nothing; retry on another node, or later';
+
+const NULL_ARRAYS = { 2: asciiBytes('*-1\r\n'), 3: asciiBytes('_\r\n') };
+
+export interface BlockedClient {
+  /** Receives the reply. This may happen during `start`, and between two commands of another client. */
+  settle(taken: Taken): void;
+  /** Called when the first round of takes has found nothing. */
+  waits?(): void;
+  /** Returns the error that redirects the client to another node, if any. It is only called during `start`. */
+  redirect?(): string | undefined;
+}
+
+/** The keys of a call that one take covers: all of them, or one if they are in several slots. */
+interface Part {
+  args: CommandArgs;
+  wait: Wait | undefined;
+  /** Whether a take is due, because the call is new or the part has been woken. */
+  isDue: boolean;
+}
+
+export class BlockedCall {
+  readonly command: BlockingCommand;
+  /** The client's arguments. */
+  readonly args: CommandArgs;
+  /** Whether the first round of takes has found nothing. */
+  hasWaited = false;
+  /** The context of the takes. It has its own session, because they run while other commands use the client's. */
+  readonly #call: Call;
+  readonly #session: Session;
+  readonly #client: BlockedClient;
+  readonly #deadlineMs: number;
+  readonly #overtakesTake: boolean;
+  readonly #takesTwice: boolean;
+  #parts: Part[];
+  #joined: JoinedReply | undefined;
+  #isTaking = false;
+  #isSettled = false;
+  /** The reply to give unless the take under way finds something. */
+  #lastReply: Uint8Array | undefined;
+  #timer: Timer | undefined;
+
+  /** `outer` is not kept. A `timeoutMs` of 0 means no timeout. */
+  constructor(outer: Call, command: BlockingCommand, timeoutMs: number, client: BlockedClient) {
+    const session = new Session(new ReplyBuffer());
+    session.db = outer.db;
+    session.reply.protocol = outer.reply.protocol;
+    this.command = command;
+    this.args = copyArgs(outer.args);
+    this.#call = new Call(outer.server, session, this.args);
+    this.#session = outer.session;
+    this.#client = client;
+    this.#deadlineMs = timeoutMs === 0 ? Infinity : outer.server.clock.monotonicMs() + timeoutMs;
+    this.#overtakesTake = outer.node.probe.planted('timeout-overtakes-take');
+    this.#takesTwice = outer.node.probe.planted('two-takes-at-once');
+    this.#parts = [{ args: this.args, wait: undefined, isDue: true }];
+  }
+
+  start(): void {
+    const { args, command } = this;
+    if (args.bytes.length > MAX_ARGUMENT_BYTES || awaitedKeys(command, args).length > MAX_KEYS) this.end(TOO_LARGE);
+    else this.#proceed();
+  }
+
+  /** Ends the call with an error, or without one as if it had timed out. */
+  end(error?: string): void {
+    if (this.#isSettled) return;
+    this.#lastReply ??= error === undefined ? NULL_ARRAYS[this.#call.reply.protocol] : errorReply(error);
+    this.#call.session.closing = true;
+    if (!this.#isTaking || this.#overtakesTake) this.#proceed();
+  }
+
+  /** Ends the call because its node is stopping. */
+  stop(): void {
+    this.end(STOPPED);
+  }
+
+  #proceed(): void {
+    const part = this.#lastReply === undefined ? this.#parts.find(({ isDue }) => isDue) : undefined;
+    if (part !== undefined && this.#joined?.isFull !== true) this.#take(part);
+    else if (this.#joined !== undefined) this.#settle(this.#joined.taken());
+    else if (this.#lastReply !== undefined) this.#settle({ reply: this.#lastReply, waitBatch: 0, tookUs: 0 });
+    else if (!this.hasWaited) this.#beginToWait();
+  }
+
+  #take(part: Part): void {
+    const call = this.#call;
+    const { ringHost } = call;
+    const onTaken: OnTaken = (taken) => this.#onTaken(part, taken);
+    call.args = part.args;
+    call.isWoken = this.hasWaited;
+    if (ringHost === undefined) {
+      this.#begin(part);
+      return takeHere(call, this.command, onTaken);
+    }
+    const place = new SharedArc(ringHost.leaders);
+    place.takeKeys(call, this.command);
+    if (place.problem === CROSS_SLOT && this.command.blocking.forKey !== undefined) return this.#divide(part);
+    const problem = place.problem ?? (this.hasWaited || this.#parts.length > 1 ? undefined : this.#client.redirect?.());
+    if (problem !== undefined) return this.end(problem);
+    this.#begin(part);
+    takeAtLeader(call, this.command, { ringHost, arc: place.arc as number, session: this.#session }, onTaken);
+  }
+
+  #begin(part: Part): void {
+    part.isDue = false;
+    this.#isTaking = true;
+  }
+
+  /** Replaces the call's only part with one for each key. */
+  #divide({ args, wait }: Part): void {
+    const { command } = this;
+    if (wait !== undefined) this.#call.node.waits.end(wait);
+    this.#parts = awaitedKeys(command, args).map((arg) => ({
+      args: copyArgs(argsFrom(command.blocking.forKey?.(args, arg) ?? [])),
+      wait: undefined,
+      isDue: true,
+    }));
+    this.#proceed();
+  }
+
+  #onTaken(part: Part, taken: Taken | undefined): void {
+    this.#isTaking = false;
+    if (this.#isSettled) return;
+    if (taken === undefined) part.isDue = true;
+    else if (isEmptyTake(taken.reply)) {
+      part.args = resolvedArgs(taken.reply) ?? part.args;
+      if (this.hasWaited) this.#arm(part);
+    } else if (isError(taken.reply) || this.#parts.length === 1 || this.command.blocking.readsAllKeys !== true) {
+      // Entries that earlier takes have read are not dropped for an error. The client's next call will get the error.
+      return this.#settle(this.#joined?.taken() ?? taken);
+    } else (this.#joined ??= new JoinedReply()).add(taken);
+    if (!this.#isSettled) this.#proceed();
+  }
+
+  #beginToWait(): void {
+    const { clock } = this.#call.server;
+    this.hasWaited = true;
+    for (const part of this.#parts) this.#arm(part);
+    if (this.#isSettled) return;
+    if (this.#deadlineMs < Infinity) {
+      this.#timer = clock.setTimer(Math.max(0, this.#deadlineMs - clock.monotonicMs()), () => this.end());
+    }
+    this.#client.waits?.();
+  }
+
+  #arm(part: Part): void {
+    const { db, node, reply } = this.#call;
+    if (node.waits.isStopped) this.stop();
+    if (this.#lastReply !== undefined) return;
+    // The body outlives the turn, so it must not keep a shared slab alive.
+    part.wait ??= node.waits.open(
+      commandBody(part.args, db, reply.protocol).slice(),
+      interestOf(this.#call.nested(part.args, db), this.command),
+      { woken: () => this.#onWoken(part), stopped: () => this.stop() },
+    );
+    if (part.wait === undefined) this.end(TOO_MANY);
+    else node.waits.arm(part.wait);
+  }
+
+  #onWoken(part: Part): void {
+    part.isDue = true;
+    if (!this.#isTaking || this.#takesTwice) this.#proceed();
+  }
+
+  #settle(taken: Taken): void {
+    this.#isSettled = true;
+    this.#timer?.cancel();
+    for (const { wait } of this.#parts) if (wait !== undefined) this.#call.node.waits.end(wait);
+    this.#client.settle(taken);
+  }
+}

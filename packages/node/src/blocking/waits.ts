@@ -1,0 +1,180 @@
+/**
+ * The waits of this node's blocked clients. Each is kept registered as a waiter at the leader of its keys, which may be
+ * this node (`docs/internals/blocking.md`).
+ *
+ * 1. An armed wait is renewed every `RENEW_MS`, and registered again when its keys have another leader. This repairs
+ *    every lost message, and covers the changes that are not writes, such as an expiry or a rollback.
+ * 2. A wait is woken at most once for each call of `arm`.
+ */
+import type { Clock, Timer } from '@torc/base/ports/clock';
+import type { Probe } from '@torc/base/ports/probe';
+import type { EngineKey } from '@torc/storage/key';
+import type { WaitRequest } from '@torc/wire/peer/wait-messages';
+import { type Interest, Waiter, type Waiters } from './waiters.ts';
+
+export const RENEW_MS = 1000;
+
+/** The interval at which a ring member looks for new leaders. */
+export const CHECK_MS = 100;
+
+/** The memory of all waits of a node. Published in `docs/reference/limits.md`. */
+export const MAX_WAIT_BYTES: number = 64 * 1024 * 1024;
+
+/** An estimate of the memory that a wait takes for each key, besides the key's bytes. */
+const KEY_OVERHEAD_BYTES = 512;
+
+export interface WaitOwner {
+  /** A key may be ready. The owner takes, and then arms or ends the wait. */
+  woken(): void;
+  /** The node is stopping. The owner must end the wait. */
+  stopped(): void;
+}
+
+export class Wait implements WaitRequest {
+  readonly wait: number;
+  readonly since: number;
+  readonly body: Uint8Array;
+  /** @internal The form in which the wait is registered if this node is the leader. */
+  readonly waiter: Waiter;
+  /** @internal */
+  readonly owner: WaitOwner;
+  /** @internal The node at which the wait is registered. */
+  at: number | undefined;
+  /** @internal */
+  renewedMs = 0;
+  /** @internal */
+  isArmed = false;
+
+  constructor({ wait, since, body }: WaitRequest, interest: Interest, owner: WaitOwner) {
+    this.wait = wait;
+    this.since = since;
+    this.body = body;
+    this.owner = owner;
+    this.waiter = new Waiter(interest, since, () => this.wake());
+  }
+
+  wake(): void {
+    if (!this.isArmed) return;
+    this.isArmed = false;
+    this.owner.woken();
+  }
+}
+
+/** Connects the waits of a ring member to the leaders. */
+export interface WaitLink {
+  /** Returns a timestamp above all that this node knows. */
+  stamp(): number;
+  /** Returns the node to register at, if there is one now, or `scattered` if the keys are in several partitions. */
+  leaderOf(keys: readonly EngineKey[]): number | 'scattered' | undefined;
+  register(at: number, wait: WaitRequest): void;
+  end(at: number, wait: WaitRequest): void;
+}
+
+export interface WaitsParts {
+  readonly clock: Clock;
+  readonly probe: Probe;
+  readonly actor: number;
+  readonly waiters: Waiters;
+}
+
+export class Waits {
+  /** Set when the node becomes a ring member. */
+  link: WaitLink | undefined;
+  isStopped = false;
+  readonly #parts: WaitsParts;
+  readonly #waits = new Map<number, Wait>();
+  readonly #skipsRenewal: boolean;
+  #count = 0;
+  #heldBytes = 0;
+  #timer: Timer | undefined;
+
+  constructor(parts: WaitsParts) {
+    this.#parts = parts;
+    this.#skipsRenewal = parts.probe.planted('waiter-not-renewed');
+  }
+
+  /**
+   * Creates a wait, which is not armed yet. `body` is the command, from which another node derives `interest`. Returns
+   * `undefined` if the node has too many waits.
+   */
+  open(body: Uint8Array, interest: Interest, owner: WaitOwner): Wait | undefined {
+    const wait = new Wait({ wait: this.#count + 1, since: this.link?.stamp() ?? 0, body }, interest, owner);
+    if (this.#heldBytes + sizeOf(wait) > MAX_WAIT_BYTES) return undefined;
+    this.#count += 1;
+    this.#heldBytes += sizeOf(wait);
+    this.#waits.set(wait.wait, wait);
+    this.#checkLater();
+    return wait;
+  }
+
+  arm(wait: Wait): void {
+    wait.isArmed = true;
+    this.#register(wait, this.#leaderOf(wait), this.#parts.clock.monotonicMs());
+  }
+
+  end(wait: Wait): void {
+    wait.isArmed = false;
+    this.#withdraw(wait);
+    this.#heldBytes -= sizeOf(wait);
+    this.#waits.delete(wait.wait);
+    if (this.#waits.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  /** Returns a wait that has not ended, by its id. */
+  find(id: number): Wait | undefined {
+    return this.#waits.get(id);
+  }
+
+  /** Call when a node has lost or refused its waiters. They are registered again with the next check. */
+  lostBy(node: number, waits: Iterable<Wait> = this.#waits.values()): void {
+    for (const wait of waits) if (wait.at === node) wait.at = undefined;
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    for (const wait of this.#waits.values()) wait.owner.stopped();
+  }
+
+  #leaderOf({ waiter }: Wait): ReturnType<WaitLink['leaderOf']> {
+    return this.link === undefined ? this.#parts.actor : this.link.leaderOf(waiter.interest.keys);
+  }
+
+  #register(wait: Wait, leader: ReturnType<WaitLink['leaderOf']>, nowMs: number): void {
+    if (leader !== wait.at) this.#withdraw(wait);
+    if (typeof leader !== 'number') return;
+    wait.at = leader;
+    wait.renewedMs = nowMs;
+    if (leader === this.#parts.actor) this.#parts.waiters.arm(wait.waiter);
+    else this.link?.register(leader, wait);
+  }
+
+  #withdraw(wait: Wait): void {
+    if (wait.at === this.#parts.actor) this.#parts.waiters.remove(wait.waiter);
+    else if (wait.at !== undefined) this.link?.end(wait.at, wait);
+    wait.at = undefined;
+  }
+
+  #checkLater(): void {
+    if (this.#waits.size === 0 || this.#skipsRenewal) return;
+    this.#timer ??= this.#parts.clock.setTimer(this.link === undefined ? RENEW_MS : CHECK_MS, () => this.#check());
+  }
+
+  #check(): void {
+    const nowMs = this.#parts.clock.monotonicMs();
+    this.#timer = undefined;
+    for (const wait of Array.from(this.#waits.values())) {
+      if (!wait.isArmed) continue;
+      const leader = this.#leaderOf(wait);
+      // The node has become a ring, or the database has become sharded. The owner's next take divides the keys.
+      if (leader === 'scattered') wait.wake();
+      else if (leader !== wait.at || nowMs - wait.renewedMs >= RENEW_MS) this.#register(wait, leader, nowMs);
+    }
+    this.#checkLater();
+  }
+}
+
+function sizeOf({ body, waiter }: Wait): number {
+  return 2 * body.length + waiter.interest.keys.length * KEY_OVERHEAD_BYTES;
+}

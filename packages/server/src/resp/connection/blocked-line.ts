@@ -1,0 +1,77 @@
+/** Runs the blocking commands of one connection, one at a time, and writes their replies. */
+import type { BlockingCommand } from '@torc/commands/blocking/interest';
+import type { Redirect } from '@torc/commands/routing/forward';
+import { BlockedCall } from '@torc/commands/waiting/blocked-call';
+import type { Taken } from '@torc/commands/waiting/take';
+import type { AdminCall } from '../../admin/server-info.ts';
+
+export interface BlockedListener {
+  readonly redirect: Redirect;
+  /** Called when the command has found nothing, and begins to wait. */
+  waits(): void;
+  /** Called when the reply is in the connection's buffer, and the connection's `Call` describes it. */
+  written(isRead: boolean, hasWaited: boolean): void;
+}
+
+export class BlockedLine {
+  /** Whether a blocking command has no reply yet. The connection's later commands must wait. */
+  isOn = false;
+  /** Whether that command has found nothing at first. */
+  isWaiting = false;
+  readonly #call: AdminCall;
+  readonly #host: { underWay(more: number): void };
+  readonly #listener: BlockedListener;
+  #blocked: BlockedCall | undefined;
+
+  constructor(call: AdminCall, host: { underWay(more: number): void }, listener: BlockedListener) {
+    this.#call = call;
+    this.#host = host;
+    this.#listener = listener;
+  }
+
+  start(command: BlockingCommand, timeoutMs: number): void {
+    const call = this.#call;
+    const blocked: BlockedCall = new BlockedCall(call, command, timeoutMs, {
+      redirect: () => this.#listener.redirect(command),
+      waits: () => {
+        this.isWaiting = true;
+        call.server.blockedClients += 1;
+        this.#listener.waits();
+      },
+      settle: (taken) => this.#settle(blocked, taken),
+    });
+    this.isOn = true;
+    this.#blocked = blocked;
+    call.session.blocked = blocked;
+    this.#host.underWay(1);
+    blocked.start();
+  }
+
+  /** See `BlockedCall.end`. Does nothing if there is no blocking command. */
+  end(error?: string): void {
+    this.#blocked?.end(error);
+  }
+
+  stop(): void {
+    this.#blocked?.stop();
+  }
+
+  #settle({ command, args }: BlockedCall, { reply, waitBatch, tookUs }: Taken): void {
+    const call = this.#call;
+    const { server, session } = call;
+    const hasWaited = this.isWaiting;
+    if (hasWaited) server.blockedClients -= 1;
+    this.isOn = false;
+    this.isWaiting = false;
+    this.#blocked = undefined;
+    session.blocked = undefined;
+    call.begin();
+    call.reply.raw(reply);
+    call.waitBatch = waitBatch;
+    // Only the last take counts as the command's time.
+    server.stats.forwarded(command, tookUs, reply, 0, reply.length, { args, session });
+    server.stats.mark();
+    this.#listener.written(command.isRead, hasWaited);
+    this.#host.underWay(-1);
+  }
+}

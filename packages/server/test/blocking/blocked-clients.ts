@@ -1,0 +1,62 @@
+/** Clients that block, on a standalone node or on a ring. */
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { say } from '@torc/testkit/clients/user-talk';
+import { until } from '@torc/testkit/until';
+import type { RespServer } from '../../src/resp/resp-server.ts';
+import { LedRing } from '../support/led-ring.ts';
+import { LoneNode } from '../support/lone-node.ts';
+
+export type Layout = 'standalone' | 'ring';
+
+export interface Blocked {
+  readonly client: RawClient;
+  readonly id: string;
+  /** The reply of the blocking command. */
+  readonly reply: Promise<string>;
+}
+
+export class BlockedClients implements AsyncDisposable {
+  /** The server to which the blocking clients connect. */
+  readonly server: RespServer;
+  /** A client of that server. */
+  readonly near: RawClient;
+  /** A client of another node, if there is one. */
+  readonly far: RawClient;
+  readonly #owned: AsyncDisposableStack;
+
+  private constructor(server: RespServer, near: RawClient, far: RawClient, owned: AsyncDisposableStack) {
+    this.server = server;
+    this.near = near;
+    this.far = far;
+    this.#owned = owned;
+  }
+
+  static async start(layout: Layout): Promise<BlockedClients> {
+    const owned = new AsyncDisposableStack();
+    const nodes = layout === 'ring' ? owned.use(await LedRing.start()).nodes : [owned.use(await LoneNode.start())];
+    const [first, last] = [nodes[0], nodes.at(-1)] as [LoneNode, LoneNode];
+    const near = owned.use(await RawClient.connect(first.port));
+    return new BlockedClients(first.server, near, owned.use(await RawClient.connect(last.port)), owned);
+  }
+
+  async connect(): Promise<RawClient> {
+    return this.#owned.use(await RawClient.connect(this.server.info.port));
+  }
+
+  /** Sends a command on a new connection, and returns once it is blocked. */
+  async block(command: string): Promise<Blocked> {
+    const client = await this.connect();
+    const id = await say(client, 'CLIENT ID');
+    const reply = say(client, command).catch(() => 'closed');
+    await until(command, 5000, () => this.server.info.client(Number(id))?.session.blocked?.hasWaited || undefined);
+    return { client, id, reply };
+  }
+
+  async untilBlocked(count: number): Promise<void> {
+    await until(`${count} blocked clients`, 5000, () => this.server.info.blockedClients === count || undefined);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#owned.disposeAsync();
+  }
+}

@@ -1,0 +1,11 @@
+/** Blocking pops on a simulated ring. `npm run bugs` shows that this run detects the planted bugs. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runBlockingRing } from '../../src/bugs/blocking-ring.ts';
+
+test('no element is lost and no waiter is forgotten in failovers, hand-overs and splits', async () => {
+  const { violations, popped, unknown } = await runBlockingRing({ seed: 1, faults: ['crash', 'cut', 'stop', 'split'] });
+  assert.deepEqual(violations, []);
+  assert.equal(unknown, 0);
+  assert.ok(popped > 100, `${popped} elements were popped`);
+});

@@ -1,0 +1,38 @@
+/**
+ * The peer messages of blocking commands (`docs/internals/blocking.md`). They may be lost, and are sent only when every
+ * member advertises the protocol feature `collections`.
+ */
+import type { Sent } from './envelope.ts';
+
+export interface WaitRequest {
+  /** Identifies the wait within one start of its node: u53. */
+  readonly wait: number;
+  /** The timestamp at which the client began to wait, which orders the waiters of a key: u53. */
+  readonly since: number;
+  /** The blocking command, encoded like a forwarded command. */
+  readonly body: Uint8Array;
+}
+
+/** Registers or renews waits at the leader of their keys, and then ends others. */
+export interface Wait extends Sent {
+  readonly kind: 'wait';
+  /** The random id of the sender's current start: u32. */
+  readonly life: number;
+  readonly waits: readonly WaitRequest[];
+  readonly ended: readonly number[];
+}
+
+export interface RefusedWait {
+  readonly wait: number;
+  /** The node that the sender takes for the leader of the wait's keys, or 0: u53. */
+  readonly leader: number;
+}
+
+/** Names the receiver's waits whose keys are ready, and those whose keys the sender does not lead. */
+export interface Wake extends Sent {
+  readonly kind: 'wake';
+  readonly woken: readonly number[];
+  readonly refused: readonly RefusedWait[];
+}
+
+export type WaitMessage = Wait | Wake;
