@@ -32,6 +32,8 @@ const LIMITS = {
 } as const;
 const LOCKS = { ...LIMITS, covers: 'no lock is held twice while a leader is killed' } as const;
 
+const JOBS = { covers: 'no job is lost while a leader is killed', test: 'clients/job-queues.ts' } as const;
+
 const REDIS_CLI = { name: 'redis-cli', library: 'redis-cli', environment: 'system' } as const;
 const IOREDIS = { name: 'ioredis', library: 'ioredis', environment: 'node' } as const;
 const NODE_REDIS = { name: 'node-redis', library: 'redis', environment: 'node' } as const;
@@ -78,6 +80,10 @@ export const TESTED_PROGRAMS: readonly TestedProgram[] = [
     library: name,
   })),
   { ...LOCKS, name: 'redlock', library: 'redlock' },
+  { ...JOBS, name: 'BullMQ', library: 'bullmq', environment: 'node', covers: `delays, retries, priorities, flows, events; ${JOBS.covers}` },
+  { ...JOBS, name: 'Celery', library: 'celery', environment: 'python', covers: `broker and result backend; ${JOBS.covers}` },
+  { ...JOBS, name: 'RQ', library: 'rq', environment: 'python' },
+  { ...JOBS, name: 'Sidekiq', library: 'sidekiq', environment: 'system' },
   {
     name: 'connect-redis',
     library: 'connect-redis',

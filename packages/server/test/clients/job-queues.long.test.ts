@@ -1,0 +1,36 @@
+/** BullMQ, Celery, RQ and Sidekiq run with nothing changed but their URL. The deep test has more jobs and kills. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { BULLMQ, CELERY, killLeader, node, QueueRun, RQ, SIDEKIQ, skip, startRing } from './job-queues.ts';
+
+const options = { skip, timeout: 600_000 };
+
+async function runFeatures(url: string, ...prefix: readonly string[]): Promise<void> {
+  const args = ['bullmq-features.mjs', url, ...prefix];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: node.folder, timeout: 120_000 });
+  assert.equal(stdout, 'done\n');
+}
+
+async function runQueues(port: number, meanwhile: () => Promise<void>): Promise<void> {
+  using runs = new DisposableStack();
+  const queues = [BULLMQ, CELERY, RQ, SIDEKIQ].map((queue) => runs.use(new QueueRun(queue, port)));
+  await Promise.all(queues.map((queue) => queue.add(10)));
+  await Promise.all([meanwhile(), ...queues.map((queue) => queue.add(40))]);
+  assert.deepEqual((await Promise.all(queues.map((queue) => queue.finish()))).flat(), []);
+}
+
+test('on a standalone node', options, async () => {
+  await using torc = await TorcProcess.start();
+  await runFeatures(`redis://127.0.0.1:${torc.port}`);
+  await runQueues(torc.port, () => Promise.resolve());
+});
+
+test('on a ring like that of npm start, while the leader is killed', options, async () => {
+  await using ring = await startRing();
+  const { port } = ring.node(1);
+  await Promise.all([runFeatures(`redis://127.0.0.1:${port}/1`), runFeatures(`redis://127.0.0.1:${port}/0`, '{bull}')]);
+  await runQueues(port, () => killLeader(ring, BULLMQ));
+});
