@@ -1,5 +1,10 @@
 /** OBJECT and its subcommands, which report how a value is stored. */
 import { wallMsOf } from '@torc/base/record/dot';
+import { HASH, LIST, SET, SORTED_SET, STRING } from '@torc/base/record/value-type';
+import { hashEncodingOf } from '@torc/collections/types/hash';
+import { setEncodingOf } from '@torc/collections/types/set';
+import type { Call } from '../call.ts';
+import { openAnyCollection } from '../collection-access.ts';
 import { parseInt64 } from '../values/int64.ts';
 import { readKey, stampOfKey } from '../key-access.ts';
 import type { Container } from '../table/row.ts';
@@ -23,11 +28,11 @@ export const object: Container = {
   },
   subcommands: {
     encoding: {
-      summary: 'Returns the encoding that Redis would use: int, embstr or raw.',
+      summary: 'Returns the encoding that Redis would use for such a value.',
       run(call): void {
         const { reply, view } = call;
         if (!readKey(call, 2)) return reply.null();
-        reply.text(encodingOf(view.bytes, view.valueStart, view.valueEnd));
+        reply.text(view.type === STRING ? encodingOf(view.bytes, view.valueStart, view.valueEnd) : collectionEncoding(call));
       },
     },
     freq: {
@@ -55,6 +60,16 @@ export const object: Container = {
     },
   },
 };
+
+/** Without a leader the collection cannot be opened, and counts as large. */
+function collectionEncoding(call: Call): string {
+  const { type } = call.view;
+  const collection = call.keyspace.mayBeStale ? undefined : openAnyCollection(call, 2);
+  if (type === HASH) return collection === undefined ? 'hashtable' : hashEncodingOf(collection);
+  if (type === SET) return collection === undefined ? 'hashtable' : setEncodingOf(collection);
+  if (type === SORTED_SET) return collection?.head.isHashed === false ? 'listpack' : 'skiplist';
+  return type === LIST ? 'quicklist' : 'stream';
+}
 
 function encodingOf(bytes: Uint8Array, start: number, end: number): string {
   if (parseInt64(bytes, start, end) !== undefined) return 'int';
