@@ -9,6 +9,7 @@ export { Cluster, cluster, open, Torc };
 export type { ClusterOptions, ClusterStart, OpenOptions };
 export type { ClusterNode, NodeState } from './cluster/cluster-node.ts';
 export type { BucketOptions } from './embedded/buckets.ts';
+export type { Listening, ListenOptions } from './embedded/listening.ts';
 export type { Bytes, NodeBuffer, PlainBuffer } from '@torc/client/api/bytes';
 export type { CallOptions } from '@torc/client/api/call';
 export { Context } from '@torc/client/api/context';

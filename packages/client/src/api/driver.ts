@@ -3,6 +3,7 @@ import type { NodeBuffer } from './bytes.ts';
 import type { Call } from './call.ts';
 import type { Context } from './context.ts';
 import type { TorcError } from './errors.ts';
+import type { RawCommand } from './raw-command.ts';
 import type { ScriptValue } from './script-value.ts';
 
 /**
@@ -92,6 +93,7 @@ export interface StoreDriver {
     args: readonly Uint8Array[],
     call: Call,
   ): ScriptValue | Promise<ScriptValue>;
+  command(command: RawCommand, call: Call): ScriptValue | Promise<ScriptValue>;
   /** Returns the number of receivers. */
   publish(channel: Uint8Array, payload: Uint8Array, call: Call): number | Promise<number>;
   /** Completes when the subscription is active. It stays active until `sink` has ended. */

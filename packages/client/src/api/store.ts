@@ -8,6 +8,7 @@ import { Call, type CallClock, type CallOptions } from './call.ts';
 import { Context } from './context.ts';
 import type { Applied, Reading, Resolution, StoreDriver, WriteHow } from './driver.ts';
 import { TorcError } from './errors.ts';
+import { rawCommandOf } from './raw-command.ts';
 import type { Resolver } from './resolvers.ts';
 import type { ScriptValue } from './script-value.ts';
 import { Session } from './session.ts';
@@ -180,6 +181,16 @@ export class Store {
       const args = (options.args ?? []).map((arg) => bytesOf('argument', typeof arg === 'number' ? String(arg) : arg));
       return this.#driver.eval(bytesOf('script', script), keys, args, call);
     });
+  }
+
+  /**
+   * Sends any Redis command that does not depend on the state of a connection, such as `['HSET', 'user:7', 'name',
+   * 'Ada']`, and returns its reply in the form of RESP2. An error reply fails the call. The command counts as a write:
+   * if its reply is lost, it is not repeated, and the call fails with `unknown`. A blocking command needs a `timeoutMs`
+   * above its own timeout.
+   */
+  command(words: readonly (Bytes | number)[], options: CallOptions = {}): Promise<ScriptValue> {
+    return this.#call(options, true, (call) => this.#driver.command(rawCommandOf(words), call));
   }
 
   /**

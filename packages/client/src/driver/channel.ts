@@ -11,6 +11,10 @@ export interface Request {
   readonly args: readonly Argument[];
   /** Whether it is safe to resend the request even if the first attempt may have reached the node. */
   readonly mayRepeat: boolean;
+  /** Whether the command comes from `Store.command`, so that its reply may have any form. */
+  readonly isRaw?: true;
+  /** Whether the command may wait for other clients, so that it must not share a connection. */
+  readonly mayBlock?: boolean;
   /** Whether this is a read that any replica may answer. */
   readonly readsAnyCopy?: boolean;
   /**

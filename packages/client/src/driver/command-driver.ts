@@ -7,6 +7,7 @@ import { hexText, idText } from '@torc/base/hex';
 import type { Call } from '../api/call.ts';
 import type { Applied, MessageSink, Reading, Resolution, StoreDriver, Topics, WriteHow } from '../api/driver.ts';
 import { TorcError } from '../api/errors.ts';
+import type { RawCommand } from '../api/raw-command.ts';
 import type { ScriptValue } from '../api/script-value.ts';
 import {
   appliedOf,
@@ -107,6 +108,14 @@ export class CommandDriver implements StoreDriver {
     const args = ['EVAL', source, String(keys.length), ...keys, ...rest];
     call.runsScript = true;
     return this.#ask(call, { key: keys[0], args, mayRepeat: false, connectionLevel }, scriptValueOf);
+  }
+
+  command({ words, mayBlock, runsScript }: RawCommand, call: Call): ScriptValue | Promise<ScriptValue> {
+    const connectionLevel = this.#channel.isPlain ? undefined : (call.level ?? this.#options.writeLevel ?? 'quorum');
+    call.runsScript = runsScript;
+    // The first argument is usually the key. If it is not, the node forwards the command.
+    const request = { key: words[1], args: words, mayRepeat: false, isRaw: true, mayBlock, connectionLevel } as const;
+    return this.#ask(call, request, scriptValueOf);
   }
 
   publish(channel: Uint8Array, payload: Uint8Array, call: Call): number | Promise<number> {

@@ -30,6 +30,9 @@ export class Endpoint {
   #pipeline: Pipeline | undefined;
   /** Replaced connections that still have pending requests. */
   readonly #retired = new Set<Pipeline>();
+  /** The connections of blocking commands: those in use, and one that is kept for the next command. */
+  readonly #blocked = new Set<Endpoint>();
+  #spare: Endpoint | undefined;
   /** The level last set on this connection with `TORC.LEVEL`. */
   #connectionLevel: Level = 'quorum';
   #isClosed = false;
@@ -86,8 +89,27 @@ export class Endpoint {
     return reply;
   }
 
+  /** Like `ask`, on a connection that no other command uses meanwhile. A call that is cut short closes it. */
+  async askAlone(args: readonly Argument[], call: Call, connectionLevel?: Level): Promise<Reply> {
+    if (this.#isClosed) throw new TorcError('closed', 'the connection was closed by the client');
+    const own = this.#spare ?? new Endpoint(this.#machine, { ...this.#options, lost: () => {} });
+    this.#spare = undefined;
+    this.#blocked.add(own);
+    call.whenCut(() => own.close());
+    try {
+      const reply = await own.ask(args, call, connectionLevel);
+      if (!call.isOver && !own.#isClosed) this.#spare ??= own;
+      return reply;
+    } finally {
+      this.#blocked.delete(own);
+      if (this.#spare !== own) own.close();
+    }
+  }
+
   /** Closes the connection once all pending requests are answered. Used when the node has left the slot table. */
   retire(): void {
+    this.#spare?.close();
+    this.#spare = undefined;
     const pipeline = this.#pipeline;
     if (pipeline === undefined || pipeline.hasEnded) return;
     this.#pipeline = undefined;
@@ -96,14 +118,20 @@ export class Endpoint {
   }
 
   get hasConnection(): boolean {
-    return this.#retired.size > 0 || this.#pipeline?.hasEnded === false;
+    return (
+      this.#retired.size > 0 ||
+      this.#blocked.size > 0 ||
+      this.#spare !== undefined ||
+      this.#pipeline?.hasEnded === false
+    );
   }
 
   /** Closes the endpoint permanently. Pending requests fail. */
   close(): void {
     this.#isClosed = true;
     this.#pipeline?.close();
-    for (const pipeline of this.#retired) pipeline.close();
+    for (const one of [...this.#retired, ...this.#blocked]) one.close();
+    this.#spare?.close();
   }
 
   #connected(): Pipeline {

@@ -120,7 +120,9 @@ export class RingChannel implements Channel {
     const connectionLevel = request.connectionLevel ?? (args.includes('LEVEL') ? undefined : 'quorum');
     const asksMet = request.wantsMet === true && this.#knowsMet;
     try {
-      const reply = await endpoint.ask(asksMet ? [...args, 'MET'] : args, call, connectionLevel);
+      const reply = await (request.mayBlock === true
+        ? endpoint.askAlone(args, call, connectionLevel)
+        : endpoint.ask(asksMet ? [...args, 'MET'] : args, call, connectionLevel));
       const [, host, port] = reply instanceof ErrorReply ? (MOVED.exec(reply.text) ?? []) : [];
       if (host !== undefined && redirects < MAX_REDIRECTS) {
         call.check();

@@ -1,36 +1,29 @@
 /**
  * Runs commands for an application that embeds a node. Arguments and replies are JavaScript values, and there is no
- * connection. On a ring member it also runs the commands that other nodes forward.
+ * connection.
  */
 import { assert } from '@torc/base/assert';
 import { CodecError, Refusal } from '@torc/base/errors';
 import type { Level } from '@torc/base/level';
 import { DEFAULT_RING_API, RingApi } from '@torc/node/admin/ring-api';
-import type { NodePorts } from '@torc/node/compose';
-import type { TorcNode } from '@torc/node/node';
 import type { Message } from '@torc/node/pubsub/message';
-import { BatchWaits } from '@torc/storage/commit-log/batch-waits';
 import type { Reply } from '@torc/wire/resp/reply';
-import { catalogOf } from '../acl/catalog-of.ts';
 import { argsFrom, type Words } from '../args.ts';
 import { type BlockingCommand, isBlocking, timeoutOf } from '../blocking/interest.ts';
-import { Call, type CommandServer } from '../call.ts';
+import { Call } from '../call.ts';
 import type { Command, Prepared } from '../command.ts';
-import { DATA_COMMANDS } from '../data-commands.ts';
 import { dispatch } from '../dispatch.ts';
 import { CommandAborted } from '../errors.ts';
 import { execute } from '../execute.ts';
-import { ScanCursors } from '../keys/scan-cursors.ts';
 import { asRender, type Render, thrown } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { forward } from '../routing/forward.ts';
-import { ForwardedRunner } from '../routing/forwarded-runner.ts';
-import type { ScriptWorkers } from '../scripting/lua/bridge.ts';
-import { Scripts } from '../scripting/scripts.ts';
+import { isForwarded } from '../routing/shared-arc.ts';
 import { Session } from '../session.ts';
-import { CommandTable } from '../table/command-table.ts';
 import { BlockedCall } from '../waiting/blocked-call.ts';
-import { ReplyValues } from './reply-values.ts';
+import type { DecodedReply } from './decoded-reply.ts';
+import type { EmbeddedHost } from './embedded-host.ts';
+import type { ReplyValues } from './reply-values.ts';
 
 /**
  * The cluster request times out this much earlier than the caller's deadline, so that the caller gets the cluster's
@@ -52,43 +45,25 @@ export interface EmbeddedCaller {
 }
 
 export class EmbeddedCommands {
-  /** The commands that are waiting for a write batch. The node's listener reports durable and rejected batches here. */
-  readonly batches: BatchWaits = new BatchWaits();
-  readonly #server: CommandServer;
-  readonly #table = new CommandTable(DATA_COMMANDS);
+  readonly #server: EmbeddedHost;
   /**
    * Collects a command's reply. All commands share this object, which is safe because each reply is written and then
    * read synchronously.
    */
-  readonly #reply = new ReplyValues();
+  readonly #reply: ReplyValues | DecodedReply;
   /**
    * A `Call` object that the next command can reuse. A command that has to wait takes this object with it, so the next
    * command allocates a new one.
    */
   #idle: Call | undefined;
 
-  constructor(node: TorcNode, { clock, random }: NodePorts, workers: ScriptWorkers) {
-    const { member } = node;
-    const ignore = (): void => {};
-    this.#server = {
-      node,
-      clock,
-      ringHost: member && { ring: new RingApi(member, clock), leaders: member.router },
-      table: this.#table,
-      scripts: new Scripts({ clock, holds: node.holds, catalog: () => catalogOf(this.#table), workers }),
-      stats: { keyspaceHits: 0, keyspaceMisses: 0, mark: ignore, ran: ignore, rejected: ignore },
-      scanCursors: new ScanCursors(node.identity.boot),
-      refusedBatches: 0,
-      random: () => random.uint32() / 2 ** 32,
-      onQueued: ignore,
-      onScriptCommand: ignore,
-      onDenied: ignore,
-    };
-    member?.begin(new ForwardedRunner(this.#server, this.#table));
+  constructor(server: EmbeddedHost, reply: ReplyValues | DecodedReply) {
+    this.#server = server;
+    this.#reply = reply;
   }
 
   /**
-   * Runs SCAN, PUBLISH, EVAL or a single-key command, and returns its reply, which may be an error reply. A `Refusal`
+   * Runs a command, and returns its reply, which may be an error reply. A `Refusal`
    * or disk error on this node is thrown instead.
    *
    * The result is a promise only if the command has to wait. If the node is killed meanwhile, that promise never
@@ -103,13 +78,14 @@ export class EmbeddedCommands {
     session.writeLevel = level;
     call.args = args;
     call.begin();
-    const command = dispatch(call, this.#table);
+    const command = dispatch(call, this.#server.table);
     if (command === undefined) return this.#reply.take();
     if (isBlocking(command)) {
       const timeoutMs = timeoutOf(command, args);
       if (timeoutMs !== undefined) return this.#block(call, command, timeoutMs, caller);
     }
-    if (ringHost !== undefined && command.publishes !== true) return this.#askRing(call, command, ringHost, caller);
+    const isRouted = command.publishes !== true && (command.onRing !== undefined || isForwarded(call, command));
+    if (ringHost !== undefined && isRouted) return this.#askRing(call, command, ringHost, caller);
     return this.#run(call, command, caller, () => this.ask(words, db, level, caller));
   }
 
@@ -138,7 +114,7 @@ export class EmbeddedCommands {
     if (call.failure !== undefined && !(call.failure instanceof CommandAborted)) throw call.failure as Error;
     caller.mayHaveBegun = true;
     if (call.waitBatch <= call.node.engine.durableBatch) return this.#release(reply, messages);
-    return this.batches.wait(call.waitBatch).then((isDurable) => {
+    return this.#server.batches.wait(call.waitBatch).then((isDurable) => {
       if (isDurable) return this.#release(reply, messages);
       if (command.writes) throw new Refusal('disk-full', 'the disk is full: nothing was written');
       // The read saw a write that was then rolled back because the disk is full, so repeat it.
@@ -163,7 +139,7 @@ export class EmbeddedCommands {
   }
 
   async #whenDurable(reply: Reply, batch: number): Promise<Reply> {
-    if (batch <= this.#server.node.engine.durableBatch || (await this.batches.wait(batch))) return reply;
+    if (batch <= this.#server.node.engine.durableBatch || (await this.#server.batches.wait(batch))) return reply;
     throw new Refusal('disk-full', 'the disk is full: nothing was written');
   }
 
@@ -182,7 +158,7 @@ export class EmbeddedCommands {
         }));
       render(this.#reply);
     } catch (error) {
-      this.#reply.truncate();
+      this.#reply.truncate(0);
       if (!(error instanceof CodecError)) throw error;
       thrown(error)(this.#reply);
     }

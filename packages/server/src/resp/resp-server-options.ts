@@ -1,6 +1,7 @@
 /** The settings and dependencies of the RESP server. */
 import type { Libraries } from '@torc/commands/scripting/libraries';
 import type { ScriptWorkers } from '@torc/commands/scripting/lua/bridge';
+import type { Scripts } from '@torc/commands/scripting/scripts';
 import type { CommandTable } from '@torc/commands/table/command-table';
 import type { RespLimits } from '@torc/wire/resp/limits';
 import type { ClientAccess } from '../admin/clients/client-access.ts';
@@ -43,6 +44,8 @@ export interface RespServerOptions extends ClientPortOptions {
   readonly certificates?: Certificates | undefined;
   /** If omitted, only the user `default` exists initially, and changes to users are not persisted. */
   readonly access?: ClientAccess;
+  /** The scripts of an embedded node, which exist before its server does. */
+  readonly scripts?: Scripts;
   /** Runs long scripts. If omitted, they fail. */
   readonly scriptWorkers?: ScriptWorkers;
   /** If omitted, function libraries are not persisted. */

@@ -164,7 +164,7 @@ export class RespServer implements NodeListener, ConnectionHost {
       table: options.table ?? COMMANDS,
       ringHost: undefined,
       ...observers(() => this.info),
-      scripts: scriptsOf(node, clock, options),
+      scripts: options.scripts ?? scriptsOf(node, clock, options),
       diskBytes: () => diskUse(options.directory),
       startedWallMs: node.wallMs(),
       port: options.port,

@@ -16,6 +16,7 @@ import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { CommandDriver } from '@torc/client/driver/command-driver';
 import { bucketNamed } from '../embedded/buckets.ts';
 import { channelTo, EmbeddedNode } from '../embedded/embedded-node.ts';
+import { type Listening, listeningOn, type ListenOptions, portOf } from '../embedded/listening.ts';
 
 export type NodeState = 'up' | 'stopped' | 'killed';
 
@@ -23,6 +24,10 @@ export type NodeState = 'up' | 'stopped' | 'killed';
 export interface ClusterNodeParts {
   readonly name: string;
   readonly network: MemoryNetwork;
+  /** The ports of the cluster's nodes that listen, by name. */
+  readonly ports: Map<string, number>;
+  /** Empty if the data is kept in memory. */
+  readonly directory: string;
   /** Acquires the node's disk, each time the node starts. The node calls the returned `release` when it stops. */
   readonly takeDisk: () => Promise<{ readonly disk: Disk; readonly release: () => void }>;
   readonly expected: Omit<Expected, 'node'>;
@@ -65,6 +70,18 @@ export class ClusterNode {
     return new Store(new CommandDriver(channel, { freshId: () => randomBytes(8) }), clock, storeOptions);
   }
 
+  /**
+   * Lets Redis clients connect to this node, on 127.0.0.1 and without a password. Later calls return the same address,
+   * and the node listens on it again after a restart.
+   */
+  async listen(options: ListenOptions = {}): Promise<Listening> {
+    const { directory, name, ports } = this.#parts;
+    const wanted = ports.get(name) ?? portOf(options);
+    const port = await this.#now().embedded.listen({ port: wanted, directory, portOf: (member) => ports.get(member) });
+    ports.set(name, port);
+    return listeningOn(port);
+  }
+
   /** Restarts a stopped or killed node from its disk. Use `Cluster.settled` to wait until it is ready to serve. */
   start(): Promise<void> {
     return this.#inTurn(() => this.#start());
@@ -97,7 +114,12 @@ export class ClusterNode {
       const { identity, topology } = await enrol(runtime.ports.disk, { ...expected, node: name });
       const node = await compose(
         runtime.ports,
-        { durable: () => {}, refused: () => {}, stopped: (error) => embedded?.stopped(error) },
+        {
+          durable: (batch) => embedded?.durable(batch),
+          refused: (batch) => embedded?.refused(batch),
+          abandoned: (above) => embedded?.abandoned(above),
+          stopped: (error) => embedded?.stopped(error),
+        },
         runtime.options,
         { ...identity, topology, transport: (own) => network.open({ clock, address: name, identity: own }) },
       );
@@ -109,6 +131,7 @@ export class ClusterNode {
       release();
       throw error;
     }
+    if (this.#parts.ports.has(name)) await this.listen();
   }
 
   async #end(state: 'stopped' | 'killed'): Promise<void> {

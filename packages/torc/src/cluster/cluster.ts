@@ -17,6 +17,7 @@ import { FsDisk } from '@torc/server/ports/disk-fs';
 import { MemoryDisk } from '@torc/server/ports/disk-memory';
 import { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { bucketsOf, type BucketOptions } from '../embedded/buckets.ts';
+import type { Listening } from '../embedded/listening.ts';
 import { ClusterNode, type ClusterNodeParts } from './cluster-node.ts';
 
 export interface ClusterOptions {
@@ -88,6 +89,7 @@ export class Cluster {
     const buckets = bucketsOf(options.buckets ?? []);
     const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
     const network = new MemoryNetwork();
+    const ports = new Map<string, number>();
     const clock = new SystemClock();
     const beganMs = clock.monotonicMs();
     const expected = expectedOf(options, names, buckets);
@@ -97,6 +99,8 @@ export class Cluster {
         new ClusterNode({
           name,
           network,
+          ports,
+          directory: options.directory === undefined ? '' : join(options.directory, name),
           buckets,
           clock,
           expected,
@@ -131,6 +135,12 @@ export class Cluster {
     const up = this.nodes.find(({ state }) => state === 'up');
     if (up === undefined) throw new TorcError('closed', 'no node is up');
     return up.store;
+  }
+
+  /** Makes every node listen for Redis clients on a free port, and returns the address of the first. All must be up. */
+  async listen(): Promise<Listening> {
+    const [first] = await Promise.all(this.nodes.map((node) => node.listen()));
+    return first as Listening;
   }
 
   /** Returns a node by its number, starting at 1: `node(1)` is `n1`. */

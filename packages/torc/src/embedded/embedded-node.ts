@@ -4,11 +4,16 @@ import type { MessageSink, Topics } from '@torc/client/api/driver';
 import { TorcError } from '@torc/client/api/errors';
 import { errorOf, unknownOf } from '@torc/client/driver/answers';
 import type { Channel, Request } from '@torc/client/driver/channel';
+import { DecodedReply } from '@torc/commands/embedded/decoded-reply';
+import { type EmbeddedHost, startEmbeddedHost } from '@torc/commands/embedded/embedded-host';
+import { ReplyValues } from '@torc/commands/embedded/reply-values';
 import { EmbeddedCommands } from '@torc/commands/embedded/embedded-commands';
 import { subscribeEmbedded } from '@torc/commands/embedded/embedded-subscriptions';
 import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import type { NodeListener } from '@torc/node/node-parts';
+import type { EmbeddedServerOptions } from '@torc/server/embedded-server';
+import type { RespServer } from '@torc/server/resp/resp-server';
 import { ScriptThreads } from '@torc/server/scripts/script-threads';
 import { failureOf } from './failures.ts';
 
@@ -16,7 +21,12 @@ type Reply = Awaited<ReturnType<Channel['ask']>>;
 
 export class EmbeddedNode implements NodeListener {
   readonly node: TorcNode;
+  readonly #host: EmbeddedHost;
   readonly #commands: EmbeddedCommands;
+  /** Runs the commands of `Store.command`. */
+  readonly #rawCommands: EmbeddedCommands;
+  #server: RespServer | undefined;
+  #listening: Promise<number> | undefined;
   /**
    * The `reject` functions of the pending calls' promises. When the node stops, they are called to fail those calls. A
    * simpler design would pass each call to `Promise.race` with one promise that settles when the node stops, but that
@@ -30,13 +40,16 @@ export class EmbeddedNode implements NodeListener {
 
   constructor(node: TorcNode, ports: NodePorts) {
     this.node = node;
-    this.#commands = new EmbeddedCommands(node, ports, this.#workers);
+    this.#host = startEmbeddedHost(node, ports, this.#workers);
+    this.#commands = new EmbeddedCommands(this.#host, new ReplyValues());
+    this.#rawCommands = new EmbeddedCommands(this.#host, new DecodedReply());
   }
 
-  ask({ args, connectionLevel = 'quorum', wantsMet }: Request, db: number, call: Call): Reply | Promise<Reply> {
+  ask({ args, connectionLevel = 'quorum', wantsMet, isRaw }: Request, db: number, call: Call): Reply | Promise<Reply> {
     if (this.#gone !== undefined) throw this.#gone;
     try {
-      const reply = this.#commands.ask(wantsMet === true ? [...args, 'MET'] : args, db, connectionLevel, call);
+      const commands = isRaw === true ? this.#rawCommands : this.#commands;
+      const reply = commands.ask(wantsMet === true ? [...args, 'MET'] : args, db, connectionLevel, call);
       if (reply instanceof Promise) return this.#wait(reply, call);
       const error = refusalOf(reply, call);
       if (error !== undefined) throw error;
@@ -60,12 +73,41 @@ export class EmbeddedNode implements NodeListener {
     });
   }
 
+  /** Starts to serve RESP, unless it does already, and resolves with the port. */
+  listen(options: Omit<EmbeddedServerOptions, 'scripts' | 'shutdown' | 'version'>): Promise<number> {
+    return (this.#listening ??= this.#listen(options).catch((error: unknown) => {
+      this.#listening = undefined;
+      throw error instanceof TorcError
+        ? error
+        : new TorcError('io', `cannot listen: ${String(error)}`, { cause: error });
+    }));
+  }
+
+  async #listen(options: Parameters<EmbeddedNode['listen']>[0]): Promise<number> {
+    // The server is loaded on demand, because most applications never listen.
+    const [{ embeddedServer }, { packageVersion }] = await Promise.all([
+      import('@torc/server/embedded-server'),
+      import('@torc/cli/version'),
+    ]);
+    if (this.#gone !== undefined) throw this.#gone;
+    const { clock, scripts } = this.#host;
+    const shutdown = (): void => this.#server?.stopped();
+    this.#server = embeddedServer(this.node, clock, { ...options, scripts, shutdown, version: packageVersion() });
+    return this.#server.listen();
+  }
+
   durable(batch: number): void {
-    this.#commands.batches.durable(batch);
+    this.#host.batches.durable(batch);
+    this.#server?.durable(batch);
+  }
+
+  abandoned(above: number): void {
+    this.#server?.abandoned(above);
   }
 
   refused(batch: number): void {
-    this.#commands.batches.refused(batch);
+    this.#host.batches.refused(batch);
+    this.#server?.refused(batch);
   }
 
   /**
@@ -73,13 +115,16 @@ export class EmbeddedNode implements NodeListener {
    * serves reads of durable values.
    */
   stopped(error: Error): void {
-    if (this.node.member === undefined) this.#commands.batches.stopped(error);
+    this.#server?.stopped();
+    if (this.node.member === undefined) this.#host.batches.stopped(error);
     else this.cut(new TorcError('closed', `the node has stopped: ${error.message}`, { cause: error }));
   }
 
   /** Fails all subscriptions, and all pending and future calls, with this error. */
   cut(why: TorcError): void {
     this.#gone ??= why;
+    this.#server?.stopped();
+    void this.#server?.close();
     this.node.holds.stop();
     for (const sink of this.#sinks) sink.failed(why);
     for (const cut of this.#open) {
@@ -98,7 +143,11 @@ export class EmbeddedNode implements NodeListener {
       });
     }
     for (const sink of this.#sinks) sink.failed(new TorcError('closed', 'the node was closed'));
+    await Promise.allSettled([this.#listening]);
+    this.#server?.finish();
+    await this.#server?.idle();
     await this.node.close();
+    await this.#server?.close();
     this.#workers.close();
   }
 

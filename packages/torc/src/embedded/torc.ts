@@ -1,4 +1,5 @@
 /** The embedded database that `open` returns: a standalone node inside the application's process. */
+import { resolve } from 'node:path';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import { TorcError } from '@torc/client/api/errors';
 import { Refusal } from '@torc/base/errors';
@@ -10,6 +11,7 @@ import { requireLone } from '@torc/server/join/directory-check';
 import { NodeRuntime } from '@torc/server/runtime';
 import { channelTo, EmbeddedNode } from './embedded-node.ts';
 import { failureOf } from './failures.ts';
+import { type Listening, listeningOn, type ListenOptions, portOf } from './listening.ts';
 import { bucketNamed, bucketsOf, type BucketOptions } from './buckets.ts';
 
 export interface OpenOptions {
@@ -35,6 +37,7 @@ export interface OpenOptions {
 const DEFAULT_TIMEOUT_MS = 5000;
 
 interface Opened {
+  readonly directory: string;
   readonly runtime: NodeRuntime;
   readonly embedded: EmbeddedNode;
   readonly buckets: readonly Bucket[];
@@ -68,7 +71,13 @@ export class Torc extends Store {
         const embedded = new EmbeddedNode(node, runtime.ports);
         runtime.server = embedded;
         return new Torc(
-          { runtime, embedded, buckets, options: { timeoutMs: options.timeoutMs ?? DEFAULT_TIMEOUT_MS } },
+          {
+            directory: resolve(directory),
+            runtime,
+            embedded,
+            buckets,
+            options: { timeoutMs: options.timeoutMs ?? DEFAULT_TIMEOUT_MS },
+          },
           bucket,
         );
       } catch (error) {
@@ -88,6 +97,16 @@ export class Torc extends Store {
     const { runtime, options, buckets } = this.#opened;
     const driver = new CommandDriver(channelTo(bucketNamed(buckets, name).db, () => nodeOf(this.#opened)));
     return new Store(driver, runtime.ports.clock, options);
+  }
+
+  /**
+   * Lets Redis clients, such as BullMQ, connect to this node until it is closed. It listens on 127.0.0.1, without a
+   * password. Later calls return the same address.
+   */
+  async listen(options: ListenOptions = {}): Promise<Listening> {
+    const { directory, runtime } = this.#opened;
+    const port = portOf(options);
+    return listeningOn(await nodeOf(this.#opened).listen({ port, directory, mayAnswer: runtime.holdsDirectory }));
   }
 }
 

@@ -1,0 +1,35 @@
+/** Validates the commands of `Store.command`, and finds out how to send them. */
+import { latin1Text } from '@torc/base/bytes';
+import { type Bytes, bytesOf } from './bytes.ts';
+import { TorcError } from './errors.ts';
+
+export interface RawCommand {
+  readonly words: readonly Uint8Array[];
+  /** Whether the command may wait for other clients. It then needs a connection of its own. */
+  readonly mayBlock: boolean;
+  readonly runsScript: boolean;
+}
+
+/** A store's calls share connections, so none of them may change a connection's state. */
+const STATEFUL = new Set(
+  `asking auth client discard exec hello monitor multi psubscribe punsubscribe quit readonly readwrite reset select
+  ssubscribe subscribe sunsubscribe torc.level unsubscribe unwatch wait watch`.split(/\s+/),
+);
+
+const BLOCKING = /^(b[lr]pop|blmove|blmpop|brpoplpush|bzpopmin|bzpopmax|bzmpop)$/;
+
+export function rawCommandOf(given: readonly (Bytes | number)[]): RawCommand {
+  const words = given.map((word) => bytesOf('argument', typeof word === 'number' ? String(word) : word));
+  if (words[0] === undefined) throw new TorcError('invalid', 'a command needs at least its name');
+  const name = wordOf(words[0]);
+  if (STATEFUL.has(name)) {
+    const advice = 'use eval for a transaction, subscribe for messages, or a Redis client';
+    throw new TorcError('invalid', `${name.toUpperCase()} depends on the state of a connection: ${advice}`);
+  }
+  const mayBlock = BLOCKING.test(name) || (name.startsWith('xread') && words.some((word) => wordOf(word) === 'block'));
+  return { words, mayBlock, runsScript: /^(eval|fcall)/.test(name) };
+}
+
+function wordOf(bytes: Uint8Array): string {
+  return latin1Text(bytes, 0, 32).toLowerCase();
+}

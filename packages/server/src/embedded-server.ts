@@ -1,0 +1,52 @@
+/** Serves RESP for a node that is embedded in an application. It has no users, so it listens only on loopback. */
+import { randomBytes } from 'node:crypto';
+import type { Clock } from '@torc/base/ports/clock';
+import type { Scripts } from '@torc/commands/scripting/scripts';
+import { RingApi } from '@torc/node/admin/ring-api';
+import type { TorcNode } from '@torc/node/node';
+import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
+import type { RingHost } from './admin/ring-host.ts';
+import { savedCopies } from './directory/saved-copies.ts';
+import { RespServer } from './resp/resp-server.ts';
+
+const HOST = '127.0.0.1';
+const MAX_CONNECTIONS = 1000;
+
+export interface EmbeddedServerOptions {
+  /** 0 chooses a free port. */
+  readonly port: number;
+  /** The node's script cache, which also serves the commands that peers forward. */
+  readonly scripts: Scripts;
+  /** Empty if the data is kept in memory. */
+  readonly directory: string;
+  readonly version: string;
+  readonly mayAnswer?: () => boolean;
+  /** Returns the port of another member, if it listens. */
+  portOf?(member: string): number | undefined;
+  /** Called when a client sends SHUTDOWN. */
+  shutdown(): void;
+}
+
+/** Returns a server that does not listen yet. */
+export function embeddedServer(node: TorcNode, clock: Clock, options: EmbeddedServerOptions): RespServer {
+  const { member } = node;
+  const placeOf: RingHost['placeOf'] = (name) => {
+    const respPort = options.portOf?.(name);
+    return respPort === undefined ? undefined : { host: HOST, respPort, peerPort: 0 };
+  };
+  const { directory } = options;
+  return new RespServer(node, clock, {
+    ...options,
+    host: HOST,
+    maxConnections: MAX_CONNECTIONS,
+    limits: DEFAULT_RESP_LIMITS,
+    runId: randomBytes(20).toString('hex'),
+    sync: 'always',
+    debugAllowed: false,
+    saves:
+      directory === '' ? { list: () => Promise.resolve([]), remove: () => Promise.resolve() } : savedCopies(directory),
+    random: Math.random,
+    memoryBytes: 0,
+    ...(member && { ringHost: { ring: new RingApi(member, clock), leaders: member.router, listed: [], placeOf } }),
+  });
+}

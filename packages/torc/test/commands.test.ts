@@ -1,0 +1,70 @@
+/** `command` and `listen` on an embedded node, an in-process cluster and a network client. */
+import assert from 'node:assert/strict';
+import { mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { say } from '@torc/testkit/clients/user-talk';
+import { connect } from '../src/client.ts';
+import { cluster, open, type Store } from '../src/library.ts';
+
+async function useCommands(store: Store, key: string): Promise<void> {
+  const text = async (...words: (string | number)[]): Promise<string> =>
+    String((await store.command(words)) as unknown);
+  assert.equal(await store.command(['PING']), 'PONG');
+  assert.equal(await store.command(['ZADD', key, 1.5, 'a', 2, 'b']), 2);
+  assert.equal(await text('ZRANGE', key, 0, -1, 'WITHSCORES'), 'a,1.5,b,2');
+  assert.equal(await store.command(['ZSCORE', key, 'c']), null);
+  await assert.rejects(store.command(['LPOP', key]), { code: 'invalid', message: /wrong kind of value/ });
+  await assert.rejects(store.get(key), { code: 'invalid' });
+  await assert.rejects(store.command(['multi']), { code: 'invalid', message: /state of a connection/ });
+  await assert.rejects(store.command(['NOSUCH']), { code: 'unsupported' });
+  assert.equal(await store.delete(key), true);
+
+  const popped = text('BLPOP', key, 0);
+  assert.equal(await store.command(['RPUSH', key, 'job']), 1);
+  assert.equal(await popped, `${key},job`);
+  await assert.rejects(store.command(['BLPOP', `${key}-other`, 0], { timeoutMs: 20 }), { code: 'unknown' });
+}
+
+test('an embedded node runs commands, and shares its data with Redis clients', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'torc-test-'));
+  const torc = await open(folder.path);
+  try {
+    await useCommands(torc, 'embedded');
+    const { port } = await torc.listen();
+    assert.equal((await torc.listen()).port, port);
+    const remote = await connect({ nodes: [`127.0.0.1:${port}`] });
+    await useCommands(remote, 'remote').finally(() => remote.close());
+    using client = await RawClient.connect(port);
+    const popped = say(client, 'BRPOP shared 0');
+    await torc.command(['LPUSH', 'shared', 'job']);
+    assert.equal(await popped, 'shared job');
+  } finally {
+    await torc.close();
+  }
+});
+
+test('a cluster runs commands, and its nodes listen on the same ports after a restart', async () => {
+  const ring = await cluster({ nodes: 3, unsharded: [1] });
+  try {
+    await useCommands(ring.store, 'embedded');
+    const { port } = await ring.listen();
+    const other = await ring.node(2).listen();
+    using before = await RawClient.connect(port);
+    await say(before, 'SELECT 1');
+    const sha = String(await before.command('SCRIPT', 'LOAD', "return redis.call('SADD', 'set', ARGV[1])"));
+    using second = await RawClient.connect(other.port);
+    await say(second, 'SELECT 1');
+    assert.equal(await say(second, `EVALSHA ${sha} 0 a`), '1');
+    await ring.node(1).kill();
+    await ring.node(1).start();
+    await ring.settled();
+    using after = await RawClient.connect(port);
+    await say(after, 'SELECT 1');
+    assert.equal(await say(after, 'SMEMBERS set'), 'a');
+  } finally {
+    await ring.close();
+  }
+});
