@@ -41,7 +41,11 @@ function expiryCall(random: Seeded): string[] {
   const name = random.pick([...COMMANDS.filter((one) => !one.endsWith('ttl')), 'hsetex', 'hsetex', 'hpexpireat']);
   const fields = Array.from({ length: 1 + random.int(4) }, () => random.pick(FIELDS));
   const parts = optionsFor(name, random);
-  const clause = ['FIELDS', `${fields.length}`, ...fields.flatMap((field) => (name === 'hsetex' ? [field, '7'] : field))];
+  const clause = [
+    'FIELDS',
+    `${fields.length}`,
+    ...fields.flatMap((field) => (name === 'hsetex' ? [field, '7'] : field)),
+  ];
   parts.splice(random.int(parts.length + 1), 0, clause);
   const words = parts.flat();
   if (random.chance(15)) words.splice(random.int(words.length + 1), random.int(2), random.pick(STRAY_WORDS));
@@ -52,8 +56,9 @@ function expiryCall(random: Seeded): string[] {
 function otherCall(random: Seeded): string[] {
   const [key, field] = [random.pick(KEYS), random.pick(FIELDS)];
   const calls = [
-    ...[`HSET ${key} ${field} 1`, `HSETNX ${key} ${field} 2`, `HDEL ${key} ${field}`, `HINCRBY ${key} ${field} 1`],
-    ...[`HINCRBYFLOAT ${key} ${field} 1`, `PERSIST ${key}`, `DEL ${key}`, `DEL ${key}`, `HSCAN ${key} 0 MATCH a NOVALUES COUNT 99`],
+    ...['HSET', 'HSETNX', 'HDEL', 'HINCRBY', 'HINCRBYFLOAT'].map((name) => `${name} ${key} ${field} 1`),
+    ...['PERSIST', 'DEL', 'DEL'].map((name) => `${name} ${key}`),
+    `HSCAN ${key} 0 MATCH a NOVALUES COUNT 99`,
     ...['', ' NX', ' GT', ' LT'].map((option) => `PEXPIREAT ${key} ${4102444799000 + 1000 * random.int(5)}${option}`),
     random.pick([`SET ${key} text KEEPTTL`, 'RENAME {t}a {t}b', 'COPY {t}b {t}a REPLACE']),
   ];
@@ -70,7 +75,11 @@ const INSPECTION = KEYS.flatMap((key) => [
 async function assertAlike(pair: Pair, commands: readonly string[][], about = commands): Promise<void> {
   for (const [at, { torc, redis }] of (await pair.send(commands)).entries()) {
     const context = about.map((words) => words.join(' ')).join('; ');
-    assert.equal(line(torc), line(redis), `${commands[at]?.join(' ')}: ${line(torc)}, not ${line(redis)}, in ${context}`);
+    assert.equal(
+      line(torc),
+      line(redis),
+      `${commands[at]?.join(' ')}: ${line(torc)}, not ${line(redis)}, in ${context}`,
+    );
   }
 }
 
@@ -122,8 +131,11 @@ describe('the expiry of fields', { skip: torcOnly || REDIS.missing }, () => {
     using pair = await Pair.open(lone.port, redis.port, 2);
     const setters = ['HEXPIRE r 100', 'HPEXPIRE r 99001', 'HGETEX r EX 70', 'HGETEX r PX 5000'];
     const calls = setters.flatMap((setter) => [`${setter} FIELDS 1 a`, 'HTTL r FIELDS 3 a b c']);
-    const commands = ['MULTI', 'HSET r a 1 b 2', ...calls, 'HPTTL r FIELDS 3 a b c', 'EXEC'];
-    await assertAlike(pair, commands.map((command) => command.split(' ')));
+    // Time stands still in a script.
+    const script = ['HSET r a 1 b 2', ...calls, 'HPTTL r FIELDS 3 a b c']
+      .map((command) => `redis.call('${command.replaceAll(' ', "', '")}')`)
+      .join(', ');
+    await assertAlike(pair, [['EVAL', `return {${script}}`, '1', 'r']]);
   });
 
   test('COMMAND INFO describes the commands alike', async () => {

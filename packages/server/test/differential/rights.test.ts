@@ -66,7 +66,7 @@ describe('rights are those of redis-server', {
     for (const [at, { torc: ours, redis: theirs }] of replies.entries()) {
       if (STRICTER.test(line(ours)) && line(theirs) === '+"OK"') continue;
       // Redis truncates the key name in its reply at a zero byte.
-      assert.equal(line(ours).replace('\\u0000\\r\\nÿ', ''), line(theirs), `${about}: ${commands[at]?.join(' ')}`);
+      assert.equal(line(ours).replace(/\\u0000[^']*/, ''), line(theirs), `${about}: ${commands[at]?.join(' ')}`);
     }
     return replies.filter(({ redis: theirs }) => theirs.kind === '+').length;
   }

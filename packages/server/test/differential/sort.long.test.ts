@@ -33,12 +33,10 @@ const OPTIONS = [
   ['', 'STORE out'],
 ];
 
-const WEIGHTS = [
-  ...['', ' ', ' 1', '1 ', '\t-1', '1\0x', '\0', '.', '1.', '.5e1', '1e', '+7', '-0', '0e999'],
-  ...['inf', '-Infinity', 'infx', 'nan', '0x10', '0x.8p1', '0x', '1_0'],
-  // Redis never clears `errno`, so it may reject valid numbers after these.
-  ...['1e999', '1e-999', '1e-310', '0x1p9999'],
-];
+/** The numbers that are out of range come last. Redis never clears `errno`, so it may reject valid ones after them. */
+const WEIGHTS = ['', ' ', ' 1', '1 ', '\t-1', '1\0x', '\0'].concat(
+  '. 1. .5e1 1e +7 -0 0e999 inf -Infinity infx nan 0x10 0x.8p1 0x 1_0 1e999 1e-999 1e-310 0x1p9999'.split(' '),
+);
 
 describe('SORT equals that of redis-server', { skip: torcOnly || redisServerMissing }, () => {
   let lone: LoneNode;

@@ -7,6 +7,11 @@ import { RespServer } from '../../src/resp/resp-server.ts';
 import { NodeRuntime } from '../../src/runtime.ts';
 import { respOptions, type ServeOptions } from '../../src/server.ts';
 
+interface Settings extends Pick<ServeOptions, 'engine' | 'treeSizes'> {
+  /** Replaces the source of the commands' random choices. */
+  readonly random?: () => number;
+}
+
 export class LoneNode implements AsyncDisposable {
   readonly port: number;
   readonly server: RespServer;
@@ -21,14 +26,15 @@ export class LoneNode implements AsyncDisposable {
   }
 
   /** If `fixture` is given, the node starts on a copy of that data directory. */
-  static async start(settings: Pick<ServeOptions, 'engine' | 'treeSizes'> = {}, fixture?: URL): Promise<LoneNode> {
+  static async start(settings: Settings = {}, fixture?: URL): Promise<LoneNode> {
     const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
     if (fixture !== undefined) await cp(fixture, join(folder, 'data'), { recursive: true });
     const place = { dataDirectory: join(folder, 'data'), host: '127.0.0.1', port: 0 };
     const options = { ...settings, ...place, maxConnections: 1000, version: '0.1.0' };
     const runtime = await NodeRuntime.silent(options);
     const node = await compose(runtime.ports, runtime.listener, runtime.options);
-    const server = new RespServer(node, runtime.ports.clock, respOptions(options, runtime));
+    const resp = respOptions(options, runtime);
+    const server = new RespServer(node, runtime.ports.clock, { ...resp, random: settings.random ?? resp.random });
     runtime.server = server;
     await server.listen();
     return new LoneNode(server, runtime, folder);

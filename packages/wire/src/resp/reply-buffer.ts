@@ -238,7 +238,8 @@ export class ReplyBuffer {
     const needed = this.end + length;
     if (needed <= this.bytes.length) return;
     // `bulk` checks the limit only when the array is full, so growth must stop at the limit.
-    const doubled = needed <= MAX_REPLY_BYTES ? Math.min(2 * this.bytes.length, MAX_REPLY_BYTES) : 2 * this.bytes.length;
+    const doubled =
+      needed <= MAX_REPLY_BYTES ? Math.min(2 * this.bytes.length, MAX_REPLY_BYTES) : 2 * this.bytes.length;
     const larger = new Uint8Array(Math.max(needed, doubled));
     copyBytes(this.bytes, 0, this.end, larger, 0);
     if (this.bytes.length > KEEP_BYTES) releaseBytes(this.bytes);

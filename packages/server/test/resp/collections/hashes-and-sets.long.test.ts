@@ -19,9 +19,8 @@ describe('on a standalone node', () => {
   let lone: LoneNode;
   let client: Line;
   before(async () => {
-    lone = await LoneNode.start();
     const random = new Seeded(1);
-    lone.server.random = () => random.int(2 ** 32) / 2 ** 32;
+    lone = await LoneNode.start({ random: () => random.int(2 ** 32) / 2 ** 32 });
     client = await Line.open(lone.port);
   });
   beforeEach(() => ask('FLUSHALL'));
@@ -75,7 +74,14 @@ describe('on a standalone node', () => {
     await ask('SADD s', ...names(30_000));
     await ask('HSET h', ...names(30_000).flatMap((field) => [field, 'v']));
     await ask('SADD few m1 m2 x');
-    const commands = ['SPOP s 3', 'SRANDMEMBER s 3', 'SRANDMEMBER s -3', 'HRANDFIELD h 3', 'SINTER s few', 'SDIFF few s'];
+    const commands = [
+      'SPOP s 3',
+      'SRANDMEMBER s 3',
+      'SRANDMEMBER s -3',
+      'HRANDFIELD h 3',
+      'SINTER s few',
+      'SDIFF few s',
+    ];
     for (const command of commands) {
       const lookupsBefore = lone.server.node.pageLookups;
       await ask(command);
@@ -88,7 +94,9 @@ describe('on a standalone node', () => {
   });
 
   test('a small set of integers is ascending', async () => {
-    const sorted = '-9223372036854775808 -10 -9 0 9 10 9007199254740992 9007199254740993 9223372036854775807'.split(' ');
+    const sorted = '-9223372036854775808 -10 -9 0 9 10 9007199254740992 9007199254740993 9223372036854775807'.split(
+      ' ',
+    );
     await ask('SADD s', ...[3, 7, 1, 8, 5, 0, 6, 2, 4].map((at) => sorted[at] as string));
     assert.deepEqual(texts(await ask('SMEMBERS s')), sorted);
   });
@@ -107,17 +115,31 @@ describe('on a standalone node', () => {
   test('no read shows an expired field', async () => {
     await ask('HSET h live 1');
     await addExpired(2000);
-    assert.deepEqual(await answers('HLEN h', 'HGET h old9', 'HEXISTS h old9', 'HSTRLEN h old9'), ['1', 'nil', '0', '0']);
+    assert.deepEqual(await answers('HLEN h', 'HGET h old9', 'HEXISTS h old9', 'HSTRLEN h old9'), [
+      '1',
+      'nil',
+      '0',
+      '0',
+    ]);
     for (const command of ['HKEYS h', 'HRANDFIELD h 5']) assert.deepEqual(texts(await ask(command)), ['live']);
     assert.equal(line(await ask('HSCAN h 0 COUNT 5000')), '*[$"0" *[$"live" $"1"]]');
     assert.equal(line(await ask('HTTL h FIELDS 2 old9 live')), '*[:"-2" :"-1"]');
-    assert.deepEqual(await answers('HDEL h old8', 'HSETNX h old9 5', 'HINCRBY h old99 2', 'HLEN h'), ['0', '1', '2', '3']);
+    assert.deepEqual(await answers('HDEL h old8', 'HSETNX h old9 5', 'HINCRBY h old99 2', 'HLEN h'), [
+      '0',
+      '1',
+      '2',
+      '3',
+    ]);
     assert.deepEqual(await answers('HDEL h live old9 old99', 'EXISTS h'), ['3', '0']);
   });
 
   test('a hash ends with its last field, also after its key has been changed', async () => {
-    const commands = ['MULTI', 'HSETEX a PX 30 FIELDS 1 f v', `PEXPIREAT a ${FAR_MS}`, 'COPY a b', 'PERSIST b', 'RENAME b c'];
-    await answers(...commands, 'COPY a kept', 'HSET kept g v', 'EXEC');
+    // Time stands still in a script.
+    const script =
+      `HSETEX a PX 30 FIELDS 1 f v;PEXPIREAT a ${FAR_MS};COPY a b;PERSIST b;RENAME b c;COPY a kept;HSET kept g v`
+        .split(';')
+        .map((command) => `redis.call('${command.replaceAll(' ', "', '")}')`);
+    assert.equal(line(await ask('EVAL', `${script.join(' ')} return redis.call('EXISTS', 'a', 'c')`, '0')), ':"2"');
     await sleep(35);
     assert.deepEqual(await answers('EXISTS a b c', 'TYPE c', 'PEXPIRETIME kept'), ['0', 'none', `${FAR_MS}`]);
     assert.equal(line(await ask('SCAN 0')), '*[$"0" *[$"kept"]]');

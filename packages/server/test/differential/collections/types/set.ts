@@ -13,10 +13,11 @@ export const SET: Suite = {
     ['SCARD', key],
     ['SMEMBERS', key],
   ],
-  // Redis orders an alphabetic reply by its locale, but a stored result by bytes. See also `sort.long.test.ts`.
+  // Redis orders an alphabetic reply by its locale, but a stored result and ties by bytes. See also
+  // `sort.long.test.ts`.
   calls: {
     sort: (draw) => [sortedKey(draw), 'ALPHA', ...sortRange(draw), 'STORE', draw.key()],
-    sort_ro: (draw) => [draw.keyOf('list'), 'BY', 'nosort', ...sortRange(draw), ...draw.maybe('GET', '#')],
+    sort_ro: (draw) => [sortedKey(draw), 'BY', '{t}none:*', ...sortRange(draw), ...draw.maybe('GET', '#')],
   },
   rules: {
     smembers: UNORDERED,
