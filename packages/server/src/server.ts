@@ -2,7 +2,7 @@
  * The server that `torc start` runs: a node with a real disk, clock and network, plus the RESP server, metrics and
  * logging.
  */
-import { randomBytes } from 'node:crypto';
+import { randomBytes, randomInt } from 'node:crypto';
 import { resolve } from 'node:path';
 import { DiskError } from '@torc/base/errors';
 import type { Refused } from '@torc/node/admin/change-results';
@@ -365,7 +365,7 @@ export function respOptions(
     debugAllowed: debugCommand === true,
     scriptWorkers: new ScriptThreads(),
     saves: savedCopies(dataDirectory),
-    random: () => randomBytes(6).readUIntBE(0, 6) / 2 ** 48,
+    random: () => randomInt(2 ** 47) / 2 ** 47,
     shutdown: runtime.ask,
     mayAnswer: runtime.holdsDirectory,
     memoryBytes: runtime.options.engine.memoryBytes,
