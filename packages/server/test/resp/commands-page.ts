@@ -8,6 +8,13 @@ import { EXAMPLES, exampleText } from './command-examples.ts';
 const GROUPS: readonly (readonly [CommandGroup, string])[] = [
   ['string', 'Strings'],
   ['bitmap', 'Bits'],
+  ['hash', 'Hashes'],
+  ['list', 'Lists'],
+  ['set', 'Sets'],
+  ['sorted-set', 'Sorted sets'],
+  ['stream', 'Streams'],
+  ['geo', 'Geo'],
+  ['hyperloglog', 'HyperLogLog'],
   ['generic', 'Keys'],
   ['transactions', 'Transactions'],
   ['pubsub', 'Publish and subscribe'],

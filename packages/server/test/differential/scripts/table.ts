@@ -1,5 +1,6 @@
 /** Checks that COMMAND describes each command exactly as Redis does. */
 import assert from 'node:assert/strict';
+import { suiteOf } from '../collections/suites.ts';
 import { line, type ReplyTree } from '../reply-tree.ts';
 import { Judge, type Script } from '../script.ts';
 import { isOnlyTorc } from '../rules.ts';
@@ -44,7 +45,7 @@ export const TABLE: Script = {
       if (isOnlyTorc(name)) continue;
       const theirs = inRedis.get(name);
       assert.ok(theirs !== undefined, `Redis has no ${name}`);
-      assert.equal(line(withoutSubcommands(row)), line(withoutSubcommands(theirs)));
+      assert.equal(description(row), description(theirs));
       const subs = byName(theirs.parts[9] as ReplyTree);
       for (const [sub, described] of byName(row.parts[9] as ReplyTree)) {
         const other = subs.get(sub);
@@ -60,7 +61,7 @@ const SINCE_7_2: ReadonlySet<string> = new Set(['client|setinfo', 'client|no-tou
 
 /**
  * Compares COMMAND DOCS. `since` and `group` must be equal. Torc's `complexity` must be a prefix of Redis's, which adds
- * an explanation.
+ * an explanation. Collections are exempt, because Torc stores them in trees.
  */
 async function compareDocs(judge: Judge): Promise<void> {
   const { torc, redis } = await judge.both('COMMAND', 'DOCS');
@@ -71,7 +72,11 @@ async function compareDocs(judge: Judge): Promise<void> {
     for (const field of ['since', 'group'])
       assert.equal(ours.get(field)?.text, other.get(field)?.text, `${name}: ${field}`);
     const [complexity, explained] = [ours.get('complexity')?.text ?? '', other.get('complexity')?.text ?? ''];
-    assert.ok(explained.startsWith(complexity), `${name}: ${complexity} is not the head of ${explained}`);
+    const isComparable = suiteOf(name) === undefined;
+    assert.ok(
+      !isComparable || explained.startsWith(complexity),
+      `${name}: ${complexity} is not the head of ${explained}`,
+    );
     const has = (fields: Map<string, ReplyTree>): boolean => (fields.get('arguments')?.parts.length ?? 0) > 0;
     if (name !== 'debug') assert.equal(has(ours), has(other), `${name}: arguments`);
   }
@@ -81,8 +86,9 @@ function byName({ parts }: ReplyTree): Map<string, ReplyTree> {
   return new Map(parts.map((row) => [row.parts[0]?.text ?? '', row]));
 }
 
-function withoutSubcommands(row: ReplyTree): ReplyTree {
-  return { ...row, parts: row.parts.slice(0, 9) };
+/** Omits the subcommands, and the notes of key specifications, which each server words in its own way. */
+function description(row: ReplyTree): string {
+  return line({ ...row, parts: row.parts.slice(0, 9) }).replaceAll(/\$"notes" \$"[^"]*" /g, '');
 }
 
 function fieldsOf({ parts }: ReplyTree): Map<string, ReplyTree> {
