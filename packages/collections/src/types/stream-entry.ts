@@ -1,0 +1,73 @@
+/** The value of a stream entry: a varint count of its fields and values, then each of them with a varint length. */
+import { copyBytes } from '@torc/base/bytes';
+import { cutRange } from '@torc/base/slab';
+import { varintBytes, writeVarint } from '@torc/base/varint';
+import { BrokenCollection } from '../pages/broken-collection.ts';
+import { Span } from '../pages/span.ts';
+
+/** Byte strings in one buffer, such as the arguments of a command. */
+interface Strings {
+  readonly bytes: Uint8Array;
+  readonly starts: ArrayLike<number>;
+  readonly ends: ArrayLike<number>;
+  readonly count: number;
+}
+
+/** The size of the entry that consists of the strings from index `first` on. */
+export function entryBytes({ starts, ends, count }: Strings, first: number): number {
+  let sizeBytes = varintBytes(count - first);
+  for (let index = first; index < count; index += 1) {
+    const length = (ends[index] as number) - (starts[index] as number);
+    sizeBytes += varintBytes(length) + length;
+  }
+  return sizeBytes;
+}
+
+/** `sizeBytes` must be the result of `entryBytes`. */
+export function encodeEntry(strings: Strings, first: number, sizeBytes: number): Span {
+  const { bytes, words, start, end } = cutRange(sizeBytes);
+  let at = writeVarint(bytes, start, strings.count - first);
+  for (let index = first; index < strings.count; index += 1) {
+    const from = strings.starts[index] as number;
+    const to = strings.ends[index] as number;
+    at = writeVarint(bytes, at, to - from);
+    copyBytes(strings.bytes, from, to, bytes, at);
+    at += to - from;
+  }
+  return new Span(bytes, start, end, words);
+}
+
+/** Steps through an entry's fields and values. */
+export class EntryReader {
+  readonly count: number;
+  /** The offsets of the current string in the entry's `bytes`. */
+  start = 0;
+  end: number;
+  readonly #entry: Span;
+
+  constructor(entry: Span) {
+    this.#entry = entry;
+    this.end = entry.start;
+    this.count = this.#length();
+  }
+
+  /** Moves to the next string. Call it `count` times. */
+  next(): void {
+    const length = this.#length();
+    this.start = this.end;
+    this.end += length;
+  }
+
+  /** Reads a varint, which cannot exceed the number of bytes after it. */
+  #length(): number {
+    const { bytes, end } = this.#entry;
+    for (let value = 0, shift = 0; this.end < end && shift < 28; shift += 7) {
+      const byte = bytes[this.end] as number;
+      this.end += 1;
+      value |= (byte & 0x7f) << shift;
+      if (value > end - this.end) break;
+      if (byte < 0x80) return value;
+    }
+    throw new BrokenCollection('a stream entry is truncated');
+  }
+}
