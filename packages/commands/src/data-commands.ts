@@ -36,6 +36,7 @@ import { SADD_ROWS } from './sets/sadd.ts';
 import { SMEMBERS_ROWS } from './sets/smembers.ts';
 import { SORTED_SET_ROWS } from './sorted-sets/sorted-set-rows.ts';
 import { SORT_ROWS } from './sort/sort.ts';
+import { STREAM_ROWS } from './streams/stream-rows.ts';
 import { COUNTER_ROWS } from './strings/counter.ts';
 import { DELEX_ROWS } from './strings/delex.ts';
 import { GET_ROWS } from './strings/get.ts';
@@ -61,6 +62,7 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...family('sorted-set', SORTED_SET_ROWS),
   ...family('geo', [...GEOADD_ROWS, ...GEOSEARCH_ROWS]),
   ...family('hyperloglog', HYPERLOGLOG_ROWS),
+  ...family('stream', STREAM_ROWS),
   ...family('transactions', [...EXEC_ROWS, ...WATCH_ROWS]),
   ...family('pubsub', [...PUBLISH_ROWS, pubsub]),
   ...family('scripting', [...EVAL_ROWS, functionCommand, script]),

@@ -85,6 +85,11 @@ export class Stream {
     return this.entries.get(keyOf(id));
   }
 
+  /** Unlike `get`, it does not read an overflow page. */
+  has(id: StreamId): boolean {
+    return this.entries.cursor().find(keyOf(id));
+  }
+
   /** The number of entries with a smaller ID. */
   countBefore(id: StreamId): number {
     return id.isZero ? 0 : this.entries.rankOf(keyOf(id));

@@ -1,12 +1,145 @@
-/** Generates and compares the commands on streams. */
-import type { Suite } from '../suite.ts';
+/**
+ * Generates and compares the commands on streams. IDs from the clock, and approximate trimming that removes entries,
+ * are tested in `resp/streams.test.ts`.
+ */
+import { line, type ReplyTree } from '../../reply-tree.ts';
+import type { Rule } from '../../rule.ts';
+import type { Draw } from '../draw.ts';
+import type { Suite, Words } from '../suite.ts';
+
+const MAX = '18446744073709551615';
+const ODD_IDS = [
+  ...['0', '0-0', '0-1', '4', '5', '6', '05-+3', ' 5-2', '5--0', '9007199254740992-9007199254740991', '5-4294967296'],
+  ...[`5-${MAX}`, `${MAX}-${MAX}`, `${MAX}-0`, '6-*', '0-*', '5-9007199254740991'],
+];
+const INVALID_IDS = ['', 'x', '5-', '-5', '5-1-1', '5-x', '18446744073709551616', '-', '+', '(', '(-', '5--*', '-*'];
+const NAMES = ['a', 'a', 'a', 'b', 'b', 'streams', '', `${'n'.repeat(200)}1`, `${'n'.repeat(200)}2`];
+
+/** Idle times are either near 0 or near this value, so that a threshold between them does not depend on timing. */
+const LONG_IDLE_MS = 10_000_000;
+/** The two servers' clocks are read at different moments. */
+const TIME_TOLERANCE_MS = 60_000;
+
+const GROUP_COMMANDS = [
+  ...['xautoclaim', 'xclaim', 'xreadgroup'],
+  ...['xgroup|createconsumer', 'xgroup|delconsumer', 'xgroup|setid'],
+];
+
+const QUOTED_NAMES: Rule = {
+  why: 'Torc escapes and shortens the names that it quotes in an error, and Redis cuts them at a NUL',
+  allows(torc, redis, sent) {
+    const unquoted = (reply: ReplyTree): string => line(reply).replaceAll(/'[^']*'/g, "''");
+    const hasOddName = sent.some((word) => !/^[ -~]{0,128}$/.test(word));
+    return torc.kind === '-' && hasOddName && unquoted(torc) === unquoted(redis);
+  },
+};
 
 export const STREAM: Suite = {
   group: 'stream',
   type: 'stream',
-  grow: (key, draw) => ['XADD', key, '5-*', ...draw.several(3, () => [draw.element(), draw.element()])],
+  grow: (key, draw) =>
+    draw.random.chance(85) ? ['XADD', key, '5-*', ...fields(draw)] : ['XGROUP', 'CREATE', key, group(draw), '0', 'MKSTREAM'],
   dump: (key) => [
-    ['XLEN', key],
     ['XRANGE', key, '-', '+'],
+    ['XINFO', 'STREAM', key, 'FULL', 'COUNT', '0'],
   ],
+  value({ name }, draw) {
+    if (name === 'group') return group(draw);
+    if (name === 'consumer') return draw.random.pick(NAMES);
+    if (name === 'start') return bound(draw, '-');
+    if (name === 'end') return bound(draw, '+');
+    if (name === 'min-idle-time') return draw.random.pick(['0', '0', '0', '-1', String(LONG_IDLE_MS / 2), 'x']);
+    // Redis's counters wrap around at 2^63.
+    if (name === 'entries-read' || name === 'entries-added') return draw.smallInteger();
+    return name === 'id' || name.endsWith('-id') ? id(draw) : undefined;
+  },
+  calls: {
+    xadd: (draw) => [
+      draw.key(),
+      ...(draw.random.chance(10) ? ['NOMKSTREAM'] : []),
+      ...(draw.random.chance(15) ? trimming(draw) : []),
+      draw.random.chance(90) ? '5-*' : id(draw),
+      ...fields(draw),
+      ...(draw.random.chance(3) ? ['odd'] : []),
+    ],
+    xtrim: (draw) => [draw.key(), ...trimming(draw)],
+    xclaim: (draw) => [
+      ...[draw.key(), group(draw), draw.random.pick(NAMES), draw.random.pick(['0', '0', String(LONG_IDLE_MS / 2)])],
+      ...draw.several(8, () => id(draw)),
+      ...draw.several(2, () => claimOption(draw)),
+    ],
+    xread: (draw) => streams(draw, '$'),
+    xreadgroup: (draw) => ['GROUP', group(draw), draw.random.pick(NAMES), ...streams(draw, '>')],
+  },
+  rules: {
+    ...Object.fromEntries(GROUP_COMMANDS.map((name) => [name, QUOTED_NAMES])),
+    xpending: timesAt((path) => path.length === 2 && path[1] === 2),
+    'xinfo|consumers': timesAt((path) => path[1] === 5),
+    'xinfo|stream': timesAt(() => false),
+  },
 };
+
+function group({ random }: Draw): string {
+  return random.pick(random.chance(85) ? ['g', 'g', 'h'] : ['', 'streams', 'g'.repeat(150)]);
+}
+
+function fields(draw: Draw): Words {
+  return draw.several(3, () => [draw.element(), draw.element()]);
+}
+
+function id({ random }: Draw): string {
+  if (random.chance(92)) return `5-${random.int(random.pick([4, 12, 40]))}`;
+  return random.pick(random.chance(60) ? ODD_IDS : INVALID_IDS);
+}
+
+function bound(draw: Draw, open: string): string {
+  return draw.random.chance(55) ? open : draw.maybe('(').join('') + id(draw);
+}
+
+function trimming(draw: Draw): Words {
+  const { random } = draw;
+  const limit = random.chance(10) ? ['LIMIT', draw.integer()] : [];
+  if (random.chance(15)) return ['MAXLEN', '~', '100000', ...limit];
+  const threshold = random.chance(50) ? ['MAXLEN', ...draw.maybe('='), draw.integer()] : ['MINID', id(draw)];
+  return random.chance(5) ? [...limit, 'MINID', '1', ...threshold] : [...threshold, ...limit];
+}
+
+function claimOption(draw: Draw): Words {
+  return draw.random.pick<Words>([
+    ...[[], ['FORCE'], ['FORCE'], ['JUSTID'], ['LASTID', id(draw)], ['RETRYCOUNT', draw.smallInteger()]],
+    ['IDLE', draw.random.pick(['-5', String(LONG_IDLE_MS), String(LONG_IDLE_MS), 'x'])],
+    ['TIME', draw.random.pick(['-1', '1000', '9223372036854775807', 'x'])],
+  ]);
+}
+
+function streams(draw: Draw, symbol: string): Words {
+  const { random } = draw;
+  const keys = draw.several(random.chance(70) ? 1 : 3, () => draw.key());
+  const special = (): string => (random.chance(95) ? symbol : random.pick(['$', '>']));
+  return [
+    ...draw.maybe('COUNT', draw.integer()),
+    ...(random.chance(symbol === '>' ? 15 : 2) ? ['NOACK'] : []),
+    ...(random.chance(5) ? ['BLOCK', random.pick(['1', '-1', '0.5'])] : []),
+    'STREAMS',
+    ...keys,
+    ...keys.map(() => (random.chance(symbol === '>' ? 65 : 15) ? special() : random.pick(['0', id(draw)]))),
+    ...(random.chance(2) ? ['0'] : []),
+  ];
+}
+
+/** Accepts nearly equal Unix times anywhere, nearly equal idle times where `isIdle` says, and any radix tree sizes. */
+function timesAt(isIdle: (path: readonly number[]) => boolean): Rule {
+  const agree = (torc: ReplyTree, redis: ReplyTree, path: readonly number[]): boolean => {
+    if (torc.kind !== redis.kind || torc.parts.length !== redis.parts.length) return false;
+    if (torc.kind === ':' && (isIdle(path) || Number(redis.text) > 1e12)) {
+      return Math.abs(Number(torc.text) - Number(redis.text)) < TIME_TOLERANCE_MS;
+    }
+    if (torc.parts.length === 0) return line(torc) === line(redis);
+    return torc.parts.every(
+      (part, at) =>
+        torc.parts[at - 1]?.text?.startsWith('radix-tree-') === true ||
+        agree(part, redis.parts[at] as ReplyTree, [...path, at]),
+    );
+  };
+  return { why: 'times depend on the clock, and Torc has no radix tree', allows: (torc, redis, sent) => agree(torc, redis, []) || QUOTED_NAMES.allows(torc, redis, sent) };
+}

@@ -1,0 +1,62 @@
+/** The options of XREAD and XREADGROUP, and the position of their keys. */
+import { type CommandArgs, isWord, shownArg, SYNTAX_ERROR } from '../args.ts';
+import { abort, amountAt } from './stream-args.ts';
+
+export interface ReadOptions {
+  /** The maximum number of entries from each stream. */
+  limit: number;
+  /** Undefined without BLOCK. */
+  timeoutMs: number | undefined;
+  /** The index of the group's name, which the consumer's name follows. 0 in XREAD. */
+  groupArg: number;
+  needsAck: boolean;
+  firstKey: number;
+  /** The number of keys, which is also the distance from a key to its ID. */
+  keyCount: number;
+}
+
+/** Returns the indexes of the keys. It skips the values of options, because a group may be named STREAMS. */
+export function streamKeys(args: CommandArgs): number[] {
+  let arg = 1;
+  while (arg < args.count && !isWord(args, arg, 'streams')) {
+    if (isWord(args, arg, 'group')) arg += 3;
+    else arg += isWord(args, arg, 'count') || isWord(args, arg, 'block') ? 2 : 1;
+  }
+  const rest = args.count - arg - 1;
+  return Array.from({ length: rest > 0 && rest % 2 === 0 ? rest / 2 : 0 }, (_, index) => arg + 1 + index);
+}
+
+export function parseReadOptions(args: CommandArgs, hasGroup: boolean, isScript = false): ReadOptions {
+  const options: ReadOptions = { limit: Infinity, timeoutMs: undefined, groupArg: 0, needsAck: true, firstKey: 0, keyCount: 0 };
+  let arg = 1;
+  while (arg + 1 >= args.count || !isWord(args, arg, 'streams')) {
+    const rest = args.count - arg - 1;
+    if (rest >= 1 && isWord(args, arg, 'block')) {
+      if (isScript) abort(`ERR ${shownArg(args, 0)} command is not allowed with BLOCK option from scripts`);
+      options.timeoutMs = amountAt(args, arg + 1, 'ERR timeout is not an integer or out of range');
+      if (options.timeoutMs < 0) abort('ERR timeout is negative');
+      arg += 2;
+    } else if (rest >= 1 && isWord(args, arg, 'count')) {
+      const count = amountAt(args, arg + 1);
+      options.limit = count > 0 ? count : Infinity;
+      arg += 2;
+    } else if (rest >= 2 && isWord(args, arg, 'group')) {
+      options.groupArg = hasGroup ? arg + 1 : abort(needsGroup('GROUP'));
+      arg += 3;
+    } else if (rest >= 0 && isWord(args, arg, 'noack')) {
+      options.needsAck = hasGroup ? false : abort(needsGroup('NOACK'));
+      arg += 1;
+    } else abort(SYNTAX_ERROR);
+  }
+  options.firstKey = arg + 1;
+  options.keyCount = (args.count - options.firstKey) / 2;
+  if (!Number.isInteger(options.keyCount)) {
+    abort("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.");
+  }
+  if (hasGroup && options.groupArg === 0) abort('ERR Missing GROUP option for XREADGROUP');
+  return options;
+}
+
+function needsGroup(option: string): string {
+  return `ERR The ${option} option is only supported by XREADGROUP. You called XREAD instead.`;
+}

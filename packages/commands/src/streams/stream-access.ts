@@ -1,0 +1,58 @@
+/** Opens the stream, group and consumer that a command's arguments name. */
+import { Stream, STREAM_SHAPE } from '@torc/collections/types/stream';
+import { type Consumer, StreamGroup } from '@torc/collections/types/stream-group';
+import type { Call } from '../call.ts';
+import { argSpan, elementSpan, lookUpCollection, openCollection } from '../collection-access.ts';
+import { notify } from '../pubsub/notify.ts';
+import { abort } from './stream-args.ts';
+
+export const NO_SUCH_KEY = 'ERR no such key';
+
+/** A sliced command yields after this many entries. */
+export const STEP_ENTRIES = 64;
+
+export function openStream(call: Call, arg: number): Stream | undefined {
+  const collection = openCollection(call, arg, STREAM_SHAPE);
+  return collection && new Stream(collection);
+}
+
+/** Like `openStream`, and counts a hit or a miss for INFO. */
+export function lookUpStream(call: Call, arg: number): Stream | undefined {
+  const collection = lookUpCollection(call, arg, STREAM_SHAPE);
+  return collection && new Stream(collection);
+}
+
+export function findGroup(call: Call, stream: Stream | undefined, arg: number): StreamGroup | undefined {
+  return stream && StreamGroup.find(stream, argSpan(call, arg));
+}
+
+export function noKeyOrGroup(call: Call, keyArg: number, groupArg: number): string {
+  return `NOGROUP No such key '${call.text(keyArg)}' or consumer group '${call.text(groupArg)}'`;
+}
+
+/** Returns the group of `NAME key group ...`. */
+export function requireGroup(call: Call): StreamGroup {
+  return findGroup(call, lookUpStream(call, 1), 2) ?? abort(noKeyOrGroup(call, 1, 2));
+}
+
+/** Returns the group of `NAME SUBCOMMAND key group ...`. */
+export function requireSubcommandGroup(call: Call, stream: Stream): StreamGroup {
+  return (
+    findGroup(call, stream, 3) ?? abort(`NOGROUP No such consumer group '${call.text(3)}' for key name '${call.text(2)}'`)
+  );
+}
+
+export function createConsumer(call: Call, group: StreamGroup, keyArg: number, nameArg: number): Consumer {
+  const consumer = group.addConsumer(elementSpan(call, nameArg), call.node.wallMs());
+  notify(call, 'xgroup-createconsumer', keyArg);
+  return consumer;
+}
+
+/** Returns a consumer that is about to get entries. Creates it, or records that it has been seen. */
+export function activeConsumer(call: Call, group: StreamGroup, keyArg: number, nameArg: number): Consumer {
+  const consumer = group.consumer(argSpan(call, nameArg));
+  if (consumer === undefined) return createConsumer(call, group, keyArg, nameArg);
+  const nowMs = call.node.wallMs();
+  if (consumer.seenAtMs !== nowMs) group.markSeen(consumer, nowMs);
+  return consumer;
+}

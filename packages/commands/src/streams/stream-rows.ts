@@ -1,0 +1,21 @@
+/** Lists the commands on streams. */
+import type { Container, Row } from '../table/row.ts';
+import { XADD_ROWS } from './xadd.ts';
+import { XCLAIM_ROWS } from './xclaim.ts';
+import { xgroup } from './xgroup.ts';
+import { xinfo } from './xinfo.ts';
+import { xpending } from './xpending.ts';
+import { XRANGE_ROWS } from './xrange.ts';
+import { xread } from './xread.ts';
+import { XREADGROUP_ROWS } from './xreadgroup.ts';
+
+export const STREAM_ROWS: readonly (Row | Container)[] = [
+  ...XADD_ROWS,
+  ...XRANGE_ROWS,
+  ...XREADGROUP_ROWS,
+  ...XCLAIM_ROWS,
+  xgroup,
+  xinfo,
+  xpending,
+  xread,
+];

@@ -1,0 +1,147 @@
+/** XADD, XTRIM, XDEL and XSETID: the commands that change a stream's entries. */
+import { Stream, STREAM_SHAPE } from '@torc/collections/types/stream';
+import { encodeEntry, entryBytes } from '@torc/collections/types/stream-entry';
+import { type Long, MAX_U64, StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
+import { SYNTAX_ERROR } from '../args.ts';
+import { newCollection, notifyChange } from '../collection-access.ts';
+import { wrongArity } from '../errors.ts';
+import { notify } from '../pubsub/notify.ts';
+import type { Row } from '../table/row.ts';
+import { NO_SUCH_KEY, openStream } from './stream-access.ts';
+import { abort, idArg, idArgs, isSymbol, longAt, parseOpenId } from './stream-args.ts';
+import { replyId } from './stream-reply.ts';
+import { Trimming } from './trimming.ts';
+
+const TRIMMING = '<MAXLEN | MINID> [= | ~] threshold [LIMIT count:integer]';
+const NOT_ABOVE_LAST = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
+
+const xadd: Row = {
+  name: 'xadd',
+  since: '5.0.0',
+  summary: 'Appends an entry to a stream, and returns its ID.',
+  complexity: 'O(log N)',
+  syntax: `key [NOMKSTREAM] [${TRIMMING}] <* | id> {field value} ...`,
+  writes: true,
+  flags: ['denyoom', 'fast'],
+  tips: ['nondeterministic_output'],
+  keySpecs: [{ flags: ['RW', 'update'], notes: 'Trimming can remove entries, so this is more than an insertion' }],
+  run(call): void {
+    const { args, reply } = call;
+    const trimming = new Trimming();
+    let mayCreate = true;
+    let wanted: StreamId | Long | undefined;
+    let arg = 2;
+    while (wanted === undefined && arg < args.count && !isSymbol(args, arg, '*')) {
+      const isNoCreate = call.isWord(arg, 'nomkstream');
+      const next = isNoCreate ? arg + 1 : trimming.parse(args, arg);
+      if (isNoCreate) mayCreate = false;
+      if (next > arg) arg = next;
+      else wanted = parseOpenId(args, arg) ?? idArg(args, arg);
+    }
+    trimming.validate(false);
+    const first = arg + 1;
+    if (args.count - first < 2 || (args.count - first) % 2 === 1) return reply.error(wrongArity(xadd));
+    if (typeof wanted === 'object' && wanted.isZero) abort('ERR The ID specified in XADD must be greater than 0-0');
+
+    const existing = openStream(call, 1);
+    if (existing === undefined && !mayCreate) return reply.null();
+    const stream = existing ?? new Stream(newCollection(call, 1, STREAM_SHAPE));
+    const id = nextId(stream.lastId, wanted, call.node.wallMs());
+    const sizeBytes = entryBytes(args, first);
+    if (sizeBytes > call.node.limits.valueBytes) call.keyspace.requireSizes(0, sizeBytes);
+    stream.append(id, encodeEntry(args, first, sizeBytes));
+    notifyChange(call, 'xadd', 1, stream.collection);
+    if (trimming.apply(stream) > 0) notify(call, 'xtrim', 1);
+    replyId(reply, id);
+  },
+};
+
+/** `wanted` is a whole ID, only its milliseconds, or nothing. If the clock is behind, the last ID is counted up. */
+function nextId(last: StreamId, wanted: StreamId | Long | undefined, nowMs: number): StreamId {
+  if (last.isMax) abort('ERR The stream has exhausted the last possible ID, unable to add more items');
+  if (wanted === undefined) return nowMs > last.ms ? new StreamId(nowMs, 0) : (last.next() as StreamId);
+  if (wanted === last.ms && last.sequence !== MAX_U64) return last.next() as StreamId;
+  const id = typeof wanted === 'object' ? wanted : new StreamId(wanted, 0);
+  return id.compare(last) > 0 ? id : abort(NOT_ABOVE_LAST);
+}
+
+const xtrim: Row = {
+  name: 'xtrim',
+  since: '5.0.0',
+  summary: 'Removes the oldest entries of a stream.',
+  complexity: 'O(log N)',
+  syntax: `key ${TRIMMING}`,
+  writes: true,
+  tips: ['nondeterministic_output'],
+  keySpecs: [{ flags: ['RW', 'delete'] }],
+  run(call): void {
+    const trimming = new Trimming();
+    for (let arg = 2; arg < call.args.count; ) {
+      const next = trimming.parse(call.args, arg);
+      arg = next > arg ? next : abort(SYNTAX_ERROR);
+    }
+    trimming.validate(true);
+    const stream = openStream(call, 1);
+    const removed = stream === undefined ? 0 : trimming.apply(stream);
+    if (removed > 0) notify(call, 'xtrim', 1);
+    call.reply.integer(removed);
+  },
+};
+
+const xdel: Row = {
+  name: 'xdel',
+  since: '5.0.0',
+  summary: 'Deletes entries of a stream by their IDs.',
+  complexity: 'O(log N) per ID',
+  syntax: 'key id ...',
+  writes: true,
+  flags: ['fast'],
+  keySpecs: [{ flags: ['RW', 'delete'] }],
+  run(call): void {
+    const stream = openStream(call, 1);
+    if (stream === undefined) return call.reply.integer(0);
+    let deleted = 0;
+    for (const id of idArgs(call.args, 2)) if (stream.delete(id)) deleted += 1;
+    if (deleted > 0) notify(call, 'xdel', 1);
+    call.reply.integer(deleted);
+  },
+};
+
+const xsetid: Row = {
+  name: 'xsetid',
+  since: '5.0.0',
+  summary: 'Sets the last ID and the counters of a stream.',
+  complexity: 'O(log N)',
+  syntax: 'key last-id [ENTRIESADDED entries-added:integer] [MAXDELETEDID max-deleted-id]',
+  writes: true,
+  flags: ['denyoom', 'fast'],
+  keySpecs: [{ flags: ['RW', 'update'] }],
+  run(call): void {
+    const { args } = call;
+    const id = idArg(args, 2);
+    let added: Long | undefined;
+    let maxDeleted = ZERO_ID;
+    for (let arg = 3; arg < args.count; arg += 2) {
+      if (arg + 1 === args.count) abort(SYNTAX_ERROR);
+      if (call.isWord(arg, 'entriesadded')) added = longAt(args, arg + 1);
+      else maxDeleted = call.isWord(arg, 'maxdeletedid') ? idArg(args, arg + 1) : abort(SYNTAX_ERROR);
+      if (added !== undefined && added < 0) abort('ERR entries_added must be positive');
+      if (id.compare(maxDeleted) < 0) {
+        abort('ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id');
+      }
+    }
+    const stream = openStream(call, 1) ?? abort(NO_SUCH_KEY);
+    if (stream.countThrough(id) < stream.length) {
+      abort('ERR The ID specified in XSETID is smaller than the target stream top item');
+    }
+    if (added !== undefined && added < stream.length) {
+      abort('ERR The entries_added specified in XSETID is smaller than the target stream length');
+    }
+    stream.setLast(id, added ?? stream.entriesAdded);
+    if (!maxDeleted.isZero) stream.setMaxDeleted(maxDeleted);
+    notify(call, 'xsetid', 1);
+    call.reply.ok();
+  },
+};
+
+export const XADD_ROWS: readonly Row[] = [xadd, xdel, xsetid, xtrim];

@@ -1,0 +1,128 @@
+/** XGROUP: creates and removes the consumer groups of a stream, and their consumers. */
+import { Stream, STREAM_SHAPE } from '@torc/collections/types/stream';
+import { StreamGroup } from '@torc/collections/types/stream-group';
+import { type Long, ZERO_ID } from '@torc/collections/types/stream-id';
+import type { Call } from '../call.ts';
+import { argSpan, elementSpan, newCollection, notifyChange } from '../collection-access.ts';
+import { badSubcommand } from '../errors.ts';
+import { notify } from '../pubsub/notify.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
+import type { Container } from '../table/row.ts';
+import { createConsumer, findGroup, openStream, requireSubcommandGroup, STEP_ENTRIES } from './stream-access.ts';
+import { abort, idArg, isSymbol, longAt, positionArg } from './stream-args.ts';
+
+const NEEDS_KEY =
+  'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.';
+
+export const xgroup: Container = {
+  name: 'xgroup',
+  since: '5.0.0',
+  helpSince: '5.0.0',
+  summary: 'Manages the consumer groups of a stream.',
+  shared: { writes: true, complexity: 'O(log N)' },
+  subcommands: {
+    create: {
+      summary: 'Creates a group that will read the entries after an ID.',
+      syntax: 'key group <id | $> [MKSTREAM] [ENTRIESREAD entries-read:integer]',
+      flags: ['denyoom'],
+      keySpecs: [{ flags: ['RW', 'insert'], first: 2 }],
+      run: create,
+    },
+    createconsumer: {
+      since: '6.2.0',
+      summary: 'Adds a consumer to a group.',
+      syntax: 'key group consumer',
+      flags: ['denyoom'],
+      keySpecs: [{ flags: ['RW', 'insert'], first: 2 }],
+      run(call): void {
+        const group = requireSubcommandGroup(call, requireStream(call));
+        const isNew = group.consumer(argSpan(call, 4)) === undefined;
+        if (isNew) createConsumer(call, group, 2, 4);
+        call.reply.integer(Number(isNew));
+      },
+    },
+    delconsumer: {
+      summary: 'Removes a consumer and its pending entries, and returns their number.',
+      complexity: 'O(log N) per pending entry',
+      syntax: 'key group consumer',
+      keySpecs: [{ flags: ['RW', 'delete'], first: 2 }],
+      ...sliced(deleteConsumer),
+    },
+    destroy: {
+      summary: 'Removes a group with its consumers and pending entries.',
+      syntax: 'key group',
+      keySpecs: [{ flags: ['RW', 'delete'], first: 2 }],
+      run(call): void {
+        const group = findGroup(call, requireStream(call), 3);
+        if (group === undefined) return call.reply.integer(0);
+        group.destroy();
+        notify(call, 'xgroup-destroy', 2);
+        call.reply.integer(1);
+      },
+    },
+    setid: {
+      summary: 'Sets the ID after which a group reads on.',
+      syntax: 'key group <id | $> [ENTRIESREAD entries-read:integer]',
+      keySpecs: [{ flags: ['RW', 'update'], first: 2 }],
+      run: setId,
+    },
+  },
+};
+
+function create(call: Call): void {
+  const { args } = call;
+  const { entriesRead, makesStream } = parseOptions(call, true);
+  const existing = makesStream ? openStream(call, 2) : requireStream(call);
+  if (args.count > 8) abort(badSubcommand(args, 'XGROUP'));
+  const id = isSymbol(args, 4, '$') ? (existing?.lastId ?? ZERO_ID) : idArg(args, 4);
+  if (findGroup(call, existing, 3) !== undefined) abort('BUSYGROUP Consumer Group name already exists');
+  const stream = existing ?? new Stream(newCollection(call, 2, STREAM_SHAPE));
+  const group = StreamGroup.create(stream, elementSpan(call, 3));
+  group.lastDeliveredId = id;
+  group.entriesRead = entriesRead;
+  group.save();
+  notifyChange(call, 'xgroup-create', 2, stream.collection);
+  call.reply.ok();
+}
+
+function setId(call: Call): void {
+  const { args } = call;
+  const { entriesRead } = parseOptions(call, false);
+  const group = requireSubcommandGroup(call, requireStream(call));
+  if (args.count > 7) abort(badSubcommand(args, 'XGROUP'));
+  group.lastDeliveredId = isSymbol(args, 4, '$') ? group.stream.lastId : positionArg(args, 4);
+  group.entriesRead = entriesRead;
+  group.save();
+  notify(call, 'xgroup-setid', 2);
+  call.reply.ok();
+}
+
+function* deleteConsumer(call: Call): Steps {
+  const group = requireSubcommandGroup(call, requireStream(call));
+  const consumer = group.consumer(argSpan(call, 4));
+  if (consumer === undefined) return call.reply.integer(0);
+  const { count } = group.pendingRanks(consumer);
+  const removal = group.removeConsumer(consumer);
+  for (let done = 1; removal.next().done !== true; done += 1) if (done % STEP_ENTRIES === 0) yield;
+  notify(call, 'xgroup-delconsumer', 2);
+  call.reply.integer(count);
+}
+
+function requireStream(call: Call): Stream {
+  return openStream(call, 2) ?? abort(NEEDS_KEY);
+}
+
+function parseOptions(call: Call, isCreate: boolean): { entriesRead: Long | undefined; makesStream: boolean } {
+  const { args } = call;
+  let entriesRead: Long = -1;
+  let makesStream = false;
+  for (let arg = 5; arg < args.count; arg += 1) {
+    if (isCreate && call.isWord(arg, 'mkstream')) makesStream = true;
+    else if (call.isWord(arg, 'entriesread') && arg + 1 < args.count) {
+      arg += 1;
+      entriesRead = longAt(args, arg);
+      if (entriesRead < -1) abort('ERR value for ENTRIESREAD must be positive or -1');
+    } else abort(badSubcommand(args, 'XGROUP'));
+  }
+  return { entriesRead: entriesRead === -1 ? undefined : entriesRead, makesStream };
+}

@@ -1,0 +1,100 @@
+/** XPENDING: lists the entries that a group has delivered, and that have not been acknowledged. */
+import { idAt } from '@torc/collections/types/stream';
+import type { Pending, Ranks, StreamGroup } from '@torc/collections/types/stream-group';
+import { SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { argSpan, replySpan } from '../collection-access.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
+import type { Row } from '../table/row.ts';
+import { requireGroup, STEP_ENTRIES } from './stream-access.ts';
+import { abort, amountAt, endArg, startArg } from './stream-args.ts';
+import { replyId } from './stream-reply.ts';
+
+export const xpending: Row = {
+  name: 'xpending',
+  since: '5.0.0',
+  summary: 'Returns a summary or a range of the pending entries of a group.',
+  complexity: 'O(log N) per consumer or entry',
+  syntax: 'key group [[IDLE min-idle-time:integer] start end count:integer [consumer]]',
+  flags: ['readonly'],
+  tips: ['nondeterministic_output'],
+  keySpecs: [{ flags: ['RO', 'access'] }],
+  ...sliced((call) => (call.args.count === 3 ? summarize(call) : list(call))),
+};
+
+/** Visits the pending entries with these ranks, until `visit` returns false. */
+export function* visitPending(group: StreamGroup, { first, count }: Ranks, visit: (pending: Pending) => boolean): Steps {
+  const cursor = group.cursorAt(first);
+  for (let done = 1; done <= count && visit(group.pendingAt(cursor)); done += 1) {
+    cursor.next();
+    if (done % STEP_ENTRIES === 0) yield;
+  }
+}
+
+function* summarize(call: Call): Steps {
+  const { reply } = call;
+  const group = requireGroup(call);
+  const { first, count } = group.pendingRanks();
+  reply.array(4);
+  reply.integer(count);
+  if (count === 0) {
+    reply.null();
+    reply.null();
+    return reply.nullArray();
+  }
+  replyId(reply, idAt(group.cursorAt(first)));
+  replyId(reply, idAt(group.cursorAt(first + count - 1)));
+  const consumers = group.consumers();
+  const listAt = reply.end;
+  let listed = 0;
+  for (let index = 0; index < consumers.count; index += 1) {
+    const consumer = group.consumerAt(consumers.first + index);
+    const own = group.pendingRanks(consumer).count;
+    if (own > 0) {
+      listed += 1;
+      reply.array(2);
+      replySpan(reply, consumer.name);
+      reply.text(String(own));
+    }
+    yield;
+  }
+  insertArrayHeader(call, listAt, listed);
+}
+
+function* list(call: Call): Steps {
+  const { args, reply } = call;
+  if (args.count < 6 || args.count > 9) abort(SYNTAX_ERROR);
+  const hasIdle = call.isWord(3, 'idle');
+  const minIdleMs = hasIdle ? amountAt(args, 4) : 0;
+  const at = hasIdle ? 5 : 3;
+  if (at + 2 >= args.count) abort(SYNTAX_ERROR);
+  const limit = amountAt(args, at + 2);
+  const [start, end] = [startArg(args, at), endArg(args, at + 1)];
+  const group = requireGroup(call);
+  const hasConsumer = at + 3 < args.count;
+  const consumer = hasConsumer ? group.consumer(argSpan(call, at + 3)) : undefined;
+  if (limit <= 0 || (hasConsumer && consumer === undefined)) return reply.array(0);
+  const nowMs = call.node.wallMs();
+  const listAt = reply.end;
+  let listed = 0;
+  yield* visitPending(group, group.pendingRanks(consumer, start, end), (pending) => {
+    const idleMs = Math.max(0, nowMs - pending.deliveredAtMs);
+    if (idleMs < minIdleMs) return true;
+    reply.array(4);
+    replyId(reply, pending.id);
+    replySpan(reply, consumer?.name ?? group.ownerName(pending));
+    reply.integer(idleMs);
+    reply.int64(pending.deliveries);
+    listed += 1;
+    return listed < limit;
+  });
+  insertArrayHeader(call, listAt, listed);
+}
+
+/** Makes an array of the `count` values that have been written from offset `at` on. */
+function insertArrayHeader({ reply }: Call, at: number, count: number): void {
+  const values = reply.copyFrom(at);
+  reply.truncate(at);
+  reply.array(count);
+  reply.range(values);
+}

@@ -1,0 +1,78 @@
+/** XREAD: reads several streams from given IDs on, and can wait for new entries. */
+import { STREAM } from '@torc/base/record/value-type';
+import { Stream } from '@torc/collections/types/stream';
+import { type StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
+import type { Words } from '../args.ts';
+import { wordsOf } from '../blocking/blocking.ts';
+import type { Call } from '../call.ts';
+import { openAnyCollection } from '../collection-access.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
+import type { Row } from '../table/row.ts';
+import { blocksOnStreams, limitOf } from './read-blocking.ts';
+import { parseReadOptions, streamKeys } from './read-options.ts';
+import { ReadReply } from './read-reply.ts';
+import { lookUpStream, openStream } from './stream-access.ts';
+import { abort, idArg, isSymbol } from './stream-args.ts';
+import { replyEntries } from './stream-reply.ts';
+
+export const xread: Row = {
+  name: 'xread',
+  since: '5.0.0',
+  summary: 'Returns the entries of streams after the given IDs. With BLOCK, waits for one.',
+  complexity: 'O(log N + M) per stream, for M entries',
+  syntax: '[COUNT count:integer] [BLOCK milliseconds:integer] STREAMS {key ... id ...}',
+  flags: ['readonly', 'blocking'],
+  categories: ['stream', 'blocking'],
+  keySpecs: [{ flags: ['RO', 'access'], keyword: 'STREAMS', last: -1, limit: 2, find: streamKeys }],
+  blocking: { ...blocksOnStreams(false), isReady, resolve },
+  ...sliced(read),
+};
+
+function* read(call: Call): Steps {
+  const options = parseReadOptions(call.args, false, call.session.isScript);
+  const { firstKey, keyCount } = options;
+  const reply = new ReadReply(call, keyCount);
+  for (let arg = firstKey; arg < firstKey + keyCount; arg += 1) {
+    // A waiting client keeps waiting for a key that has got another type.
+    const stream = call.isWoken ? openIfStream(call, arg) : lookUpStream(call, arg);
+    const after = afterId(call, stream, arg + keyCount);
+    if (stream === undefined) continue;
+    const first = stream.countThrough(after);
+    if (first === stream.length) continue;
+    reply.addKey(arg);
+    yield* replyEntries(call.reply, stream, first, Math.min(stream.length - first, limitOf(call, options)));
+    yield;
+  }
+  reply.finish();
+}
+
+function afterId({ args }: Call, stream: Stream | undefined, arg: number): StreamId {
+  if (isSymbol(args, arg, '>')) {
+    abort('ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.');
+  }
+  return isSymbol(args, arg, '$') ? (stream?.lastId ?? ZERO_ID) : idArg(args, arg);
+}
+
+function openIfStream(call: Call, arg: number): Stream | undefined {
+  const collection = openAnyCollection(call, arg);
+  return collection !== undefined && call.view.type === STREAM ? new Stream(collection) : undefined;
+}
+
+function isReady(call: Call, arg: number): boolean {
+  const stream = openIfStream(call, arg);
+  const after = afterId(call, stream, arg + parseReadOptions(call.args, false).keyCount);
+  return stream !== undefined && stream.countThrough(after) < stream.length;
+}
+
+/** Replaces each `$` with the last ID, so that a later run returns the entries that were added meanwhile. */
+function resolve(call: Call): Words | undefined {
+  const { args } = call;
+  const { firstKey, keyCount } = parseReadOptions(args, false);
+  let words: (string | Uint8Array)[] | undefined;
+  for (let arg = firstKey + keyCount; arg < args.count; arg += 1) {
+    if (!isSymbol(args, arg, '$')) continue;
+    words ??= wordsOf(args);
+    words[arg] = afterId(call, openStream(call, arg - keyCount), arg).toString();
+  }
+  return words;
+}

@@ -1,0 +1,147 @@
+/** XREADGROUP and XACK: deliver entries to the consumers of a group, and acknowledge them. */
+import { STREAM } from '@torc/base/record/value-type';
+import { idAt } from '@torc/collections/types/stream';
+import type { Consumer, StreamGroup } from '@torc/collections/types/stream-group';
+import { addLong, type StreamId } from '@torc/collections/types/stream-id';
+import { StreamProgress } from '@torc/collections/types/stream-progress';
+import { argText } from '../args.ts';
+import type { Call } from '../call.ts';
+import { readKey } from '../key-access.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
+import type { Row } from '../table/row.ts';
+import { blocksOnStreams, limitOf } from './read-blocking.ts';
+import { parseReadOptions, type ReadOptions, streamKeys } from './read-options.ts';
+import { ReadReply } from './read-reply.ts';
+import { activeConsumer, findGroup, lookUpStream, noKeyOrGroup, openStream, STEP_ENTRIES } from './stream-access.ts';
+import { abort, idArg, idArgs, isSymbol } from './stream-args.ts';
+import { replyEntry } from './stream-reply.ts';
+
+const DOLLAR_IS_MEANINGLESS =
+  'ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.';
+
+interface Source {
+  readonly group: StreamGroup;
+  /** The ID after which the consumer's pending entries are read. Undefined for new entries. */
+  readonly after: StreamId | undefined;
+}
+
+const xreadgroup: Row = {
+  name: 'xreadgroup',
+  since: '5.0.0',
+  summary: 'Delivers new or pending entries to a consumer of a group. With BLOCK, waits for a new one.',
+  complexity: 'O(log N) per entry',
+  syntax: 'GROUP {group consumer} [COUNT count:integer] [BLOCK milliseconds:integer] [NOACK] STREAMS {key ... id ...}',
+  writes: true,
+  flags: ['blocking'],
+  categories: ['stream', 'blocking'],
+  keySpecs: [{ flags: ['RO', 'access'], keyword: 'STREAMS', first: 4, last: -1, limit: 2, find: streamKeys }],
+  blocking: { ...blocksOnStreams(true), isReady },
+  ...sliced(read),
+};
+
+function* read(call: Call): Steps {
+  const options = parseReadOptions(call.args, true, call.session.isScript);
+  const sources = openSources(call, options);
+  const limit = limitOf(call, options);
+  const reply = new ReadReply(call, sources.length);
+  for (const [index, { group, after }] of sources.entries()) {
+    const { length } = group.stream;
+    const first = after === undefined ? group.stream.countThrough(group.lastDeliveredId) : 0;
+    if (after === undefined && first === length) continue;
+    const keyArg = options.firstKey + index;
+    const consumer = activeConsumer(call, group, keyArg, options.groupArg + 1);
+    reply.addKey(keyArg);
+    if (after !== undefined) yield* redeliver(call, group, consumer, after, limit);
+    else yield* deliver(call, group, options.needsAck ? consumer : undefined, first, Math.min(length - first, limit));
+  }
+  reply.finish();
+}
+
+/** Validates all keys and IDs. A key that is named twice is opened once. */
+function openSources(call: Call, { firstKey, keyCount, groupArg }: ReadOptions): Source[] {
+  const { args } = call;
+  const opened = keyCount > 1 ? new Map<string, StreamGroup>() : undefined;
+  const sources: Source[] = [];
+  for (let arg = firstKey; arg < firstKey + keyCount; arg += 1) {
+    const name = opened === undefined ? '' : argText(args, arg);
+    const group = opened?.get(name) ?? openGroup(call, arg, groupArg);
+    opened?.set(name, group);
+    const idAtArg = arg + keyCount;
+    if (isSymbol(args, idAtArg, '$')) abort(DOLLAR_IS_MEANINGLESS);
+    sources.push({ group, after: isSymbol(args, idAtArg, '>') ? undefined : idArg(args, idAtArg) });
+  }
+  return sources;
+}
+
+function openGroup(call: Call, keyArg: number, groupArg: number): StreamGroup {
+  if (!call.isWoken) {
+    const group = findGroup(call, lookUpStream(call, keyArg), groupArg);
+    return group ?? abort(`${noKeyOrGroup(call, keyArg, groupArg)} in XREADGROUP with GROUP option`);
+  }
+  if (!readKey(call, keyArg) || call.view.type !== STREAM) abort('UNBLOCKED the stream key no longer exists');
+  const group = findGroup(call, openStream(call, keyArg), groupArg);
+  return group ?? abort('NOGROUP the consumer group this client was blocked on no longer exists');
+}
+
+/** Writes `count` entries from rank `first` on, and makes them pending for `owner` if there is one. */
+function* deliver(call: Call, group: StreamGroup, owner: Consumer | undefined, first: number, count: number): Steps {
+  const { reply } = call;
+  const progress = new StreamProgress(group.stream);
+  const deliveredAtMs = call.node.wallMs();
+  reply.array(count);
+  let cursor = group.stream.cursorAt(first);
+  for (let done = 1; done <= count; done += 1) {
+    const id = idAt(cursor);
+    replyEntry(reply, id, cursor.value());
+    group.entriesRead = progress.afterReading(id, group.entriesRead);
+    group.lastDeliveredId = id;
+    if (owner !== undefined) group.setPending({ id, owner: owner.number, deliveredAtMs, deliveries: 1 });
+    if (done % STEP_ENTRIES === 0) {
+      yield;
+      cursor = group.stream.cursorAt(first + done);
+    } else if (done < count) cursor.next();
+  }
+  group.save();
+}
+
+/** Writes the consumer's pending entries with IDs above `after`. */
+function* redeliver({ node, reply }: Call, group: StreamGroup, consumer: Consumer, after: StreamId, limit: number): Steps {
+  const from = after.next();
+  if (from === undefined) return reply.array(0);
+  const ranks = group.pendingRanks(consumer, from);
+  const count = Math.min(ranks.count, limit);
+  const deliveredAtMs = node.wallMs();
+  reply.array(count);
+  for (let done = 1; done <= count; done += 1) {
+    const { id, owner, deliveries } = group.pendingAt(group.cursorAt(ranks.first + done - 1));
+    const entry = group.stream.get(id);
+    replyEntry(reply, id, entry);
+    if (entry !== undefined) group.setPending({ id, owner, deliveredAtMs, deliveries: addLong(deliveries, 1) });
+    if (done % STEP_ENTRIES === 0) yield;
+  }
+}
+
+function isReady(call: Call, arg: number): boolean {
+  const group = findGroup(call, openStream(call, arg), parseReadOptions(call.args, true).groupArg);
+  return group === undefined || group.stream.countThrough(group.lastDeliveredId) < group.stream.length;
+}
+
+const xack: Row = {
+  name: 'xack',
+  since: '5.0.0',
+  summary: 'Removes entries from the pending entries of a group.',
+  complexity: 'O(log N) per ID',
+  syntax: 'key group id ...',
+  writes: true,
+  flags: ['fast'],
+  keySpecs: [{ flags: ['RW', 'update'] }],
+  run(call): void {
+    const group = findGroup(call, lookUpStream(call, 1), 2);
+    if (group === undefined) return call.reply.integer(0);
+    let removed = 0;
+    for (const id of idArgs(call.args, 3)) if (group.removePending(id)) removed += 1;
+    call.reply.integer(removed);
+  },
+};
+
+export const XREADGROUP_ROWS: readonly Row[] = [xack, xreadgroup];
