@@ -70,23 +70,6 @@ export function copyWords(from: DataView, start: number, end: number, into: Data
   copyStep(from, start + last, into, at + last);
 }
 
-/**
- * Moves `[start, end)` to `at` within one DataView. The ranges may overlap. On shared memory, `copyWithin` copies byte
- * by byte unless the distance is a multiple of eight.
- */
-export function moveWords(words: DataView, start: number, end: number, at: number): void {
-  const length = end - start;
-  if (at < start) {
-    let i = 0;
-    for (; i + STEP_BYTES <= length; i = (i + STEP_BYTES) | 0) copyStep(words, (start + i) | 0, words, (at + i) | 0);
-    for (; i < length; i += 1) words.setUint8(at + i, words.getUint8(start + i));
-    return;
-  }
-  let i = length - STEP_BYTES;
-  for (; i >= 0; i = (i - STEP_BYTES) | 0) copyStep(words, (start + i) | 0, words, (at + i) | 0);
-  for (i += STEP_BYTES - 1; i >= 0; i -= 1) words.setUint8(at + i, words.getUint8(start + i));
-}
-
 /** Copies 16 bytes. `| 0` lets the compiler omit the overflow check on each addition. */
 function copyStep(from: DataView, start: number, into: DataView, at: number): void {
   const a = from.getInt32(start, true);

@@ -11,7 +11,7 @@
  * Each splice applies to the result of the previous one. The new stamp extends the actor's last interval in the version
  * vector; a page's vector is replaced by the new dot. Type and expiry stay as they are.
  */
-import { copyWords, moveWords, wordsOf } from '../bytes.ts';
+import { copyWords, wordsOf } from '../bytes.ts';
 import { FLAG_FIRST_STAMP, FLAG_ID, INTERVAL_BYTES, TYPE_SHIFT, TYPED_RECORD_VERSION, WINNER_BYTES } from './codec.ts';
 import { MAX_STAMP } from './dot.ts';
 import { siblingCountIn, vectorEnd } from './in-place.ts';
@@ -104,8 +104,11 @@ export class Patch {
     return stampIn(record, interval + 12) < stampIn(words, start + STAMP_AT) && this.#measure(end - at);
   }
 
-  /** Patches the record for which `fits` has just returned true, or a copy of it. It needs `peakBytes` of room. */
-  applyTo(record: DataView, at: number): void {
+  /**
+   * Patches the record for which `fits` has just returned true, or a copy of it. It needs `peakBytes` of room.
+   * `record` is a view of `bytes`.
+   */
+  applyTo(bytes: Uint8Array, record: DataView, at: number): void {
     const { words, start, end } = this;
     const valueAt = at + this.#valueAt;
     let valueEnd = valueAt + record.getInt32(at + 8, true);
@@ -113,7 +116,9 @@ export class Patch {
       const to = valueAt + words.getUint16(from, true);
       const removedBytes = words.getUint16(from + 2, true);
       const insertedBytes = words.getUint16(from + 4, true);
-      if (removedBytes !== insertedBytes) moveWords(record, to + removedBytes, valueEnd, to + insertedBytes);
+      if (removedBytes !== insertedBytes && to + removedBytes < valueEnd) {
+        bytes.copyWithin(to + insertedBytes, to + removedBytes, valueEnd);
+      }
       from += SPLICE_HEAD_BYTES;
       copyWords(words, from, from + insertedBytes, record, to);
       from += insertedBytes;

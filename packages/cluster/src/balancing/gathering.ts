@@ -18,9 +18,10 @@ const WINDOW_MS = 1000;
 /**
  * Thresholds for moving partition leaders to the node that clients are connected to. Both must be met in `windows`
  * consecutive one-second windows: the node forwards at least `commands` commands to leaders, and its clients send at
- * least the fraction `share` of all commands.
+ * least the fraction `share` of all commands. The rate is low because a connection forwards its writes to one key one
+ * at a time, which limits the client of a queue to a few hundred a second.
  */
-const GATHER = { commands: 1000, share: 0.9, windows: 3 };
+const GATHER = { commands: 200, share: 0.9, windows: 3 };
 /**
  * Thresholds for keeping all partition leaders on the node that clients are connected to. The leaders stay while that
  * node's clients send at least the fraction `share` of all commands. They spread out again if the share drops, or after

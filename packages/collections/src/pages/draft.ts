@@ -9,7 +9,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
-import { copyWords } from '@torc/base/bytes';
+import { copyBytes, copyWords } from '@torc/base/bytes';
 import type { Journal } from './journal.ts';
 
 const NONE = -1;
@@ -142,7 +142,7 @@ export class Draft {
     const old = this.#content;
     this.#capacityBytes = this.peakBytes + SPARE_BYTES;
     const { bytes, words, start } = this.journal.allocate(this.#capacityBytes);
-    copyWords(old.words, old.start, old.end, words, start);
+    copyBytes(old.bytes, old.start, old.end, bytes, start);
     this.#content = new ByteRange(bytes, words, start, start + old.length);
   }
 }

@@ -128,7 +128,7 @@ class LoggedRecord {
       return;
     }
     this.#reserve(patch.peakBytes);
-    patch.applyTo(this.words, 0);
+    patch.applyTo(this.bytes, this.words, 0);
     this.sizeBytes = patch.sizeBytes;
   }
 

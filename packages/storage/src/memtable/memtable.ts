@@ -145,6 +145,13 @@ export class Memtable implements Undoable {
     return at < 0 ? 0 : table.refAt(at);
   }
 
+  /** Whether the entry at `ref` is the newest one of a key. `key` holds exactly the encoded key, with its prefix. */
+  isNewestOf(ref: number, key: DataView): boolean {
+    const words = this.#arena.wordsOf(ref);
+    const at = offsetOf(ref);
+    return (words.getUint8(at + 11) & DEAD_BIT) === 0 && entryHasKey(words, at, key, 0, key.byteLength);
+  }
+
   /**
    * Prefetches the hash slots and entries of these keys into the CPU cache. Consecutive lookups would wait for their
    * cache misses one by one, whereas short loops of independent loads let the CPU overlap them. The hashes are computed
@@ -289,7 +296,7 @@ export class Memtable implements Undoable {
     const { peakBytes, sizeBytes } = patch;
     const fits = peakBytes <= entryRoomBytes(bytes, at) || (peakBytes === oldBytes && sizeBytes === oldBytes);
     if (fits && this.#beginRewrite(found, words, at, sizeBytes, batch >>> 0)) {
-      patch.applyTo(words, recordAt);
+      patch.applyTo(bytes, words, recordAt);
       return found;
     }
     const roomBytes = roomFor(peakBytes, winnerType(bytes, recordAt) === PAGE);
@@ -298,7 +305,7 @@ export class Memtable implements Undoable {
     into.setUint8(offsetOf(ref) + 11, roomBytes / ROOM_UNIT_BYTES);
     into.setUint32(offsetOf(ref) + 12, sizeBytes, true);
     copyWords(words, recordAt, recordAt + oldBytes, into, this.recordAt(ref));
-    patch.applyTo(into, this.recordAt(ref));
+    patch.applyTo(this.#arena.bytesOf(ref), into, this.recordAt(ref));
     this.publish(ref, key, found, batch);
     return ref;
   }

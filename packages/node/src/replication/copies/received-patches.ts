@@ -49,7 +49,7 @@ export class ReceivedPatches {
     if (baseBytes === 0 || !patch.fits(this.#words, 0, baseBytes)) return false;
     this.#probe.reached('follower: a patch is logged whole');
     if (this.#logsFirstPatch) return this.#patchUnloggedBase(key, patch, baseBytes);
-    patch.applyTo(this.#words, 0);
+    patch.applyTo(this.#record, this.#words, 0);
     this.#putter.put(key, this.#record, 0, patch.sizeBytes, SAME_VALUES);
     return true;
   }

@@ -15,34 +15,39 @@ const TWO_32 = 4294967296;
 
 /** A reusable key. */
 export class PageKey {
-  readonly #key = new EngineKey();
-  readonly #words: DataView;
+  /** The last result of `aim`. */
+  readonly current: EngineKey = new EngineKey();
+  /** The same key, with its bucket and position. */
+  readonly encoded: DataView;
 
   constructor() {
-    this.#key.bytes = new Uint8Array(PAGE_KEY_BYTES);
-    this.#key.end = PAGE_KEY_BYTES;
-    this.#words = wordsOf(this.#key.bytes);
+    const key = this.current;
+    key.bytes = new Uint8Array(KEY_PREFIX_BYTES + PAGE_KEY_BYTES);
+    key.start = KEY_PREFIX_BYTES;
+    key.end = key.bytes.length;
+    this.encoded = wordsOf(key.bytes);
   }
 
   /** The result is valid until the next call. */
   aim(db: number, { position, actor, stamp }: CollectionId, number: number): EngineKey {
-    const key = this.#key;
-    const words = this.#words;
-    words.setUint32(0, actor);
-    words.setUint32(4, (stamp / TWO_32) >>> 0);
-    words.setUint32(8, stamp >>> 0);
-    words.setUint16(12, (number / TWO_32) | 0);
-    words.setUint32(14, number >>> 0);
+    const { current: key, encoded } = this;
     key.bucket = pageBucketOf(db);
     key.position = position;
     key.hash = -1;
+    encoded.setUint16(0, key.bucket);
+    encoded.setUint32(2, position);
+    encoded.setUint32(KEY_PREFIX_BYTES, actor);
+    encoded.setUint32(KEY_PREFIX_BYTES + 4, (stamp / TWO_32) >>> 0);
+    encoded.setUint32(KEY_PREFIX_BYTES + 8, stamp >>> 0);
+    encoded.setUint16(KEY_PREFIX_BYTES + NUMBER_AT, (number / TWO_32) | 0);
+    encoded.setUint32(KEY_PREFIX_BYTES + NUMBER_AT + 2, number >>> 0);
     return key;
   }
 
   /** Returns a copy of the last result of `aim`. */
   copy(): EngineKey {
     const copy = new EngineKey();
-    copy.copyFrom(this.#key);
+    copy.copyFrom(this.current);
     copy.bytes = copy.bytes.slice();
     return copy;
   }

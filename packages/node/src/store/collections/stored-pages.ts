@@ -15,9 +15,10 @@ import type { CollectionId } from '@torc/collections/pages/page-store';
 import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
-import { FROM_ACTIVE, RecordView } from '@torc/storage/read/record-view';
+import { RecordView } from '@torc/storage/read/record-view';
 import { ABSENT } from '../absent-record.ts';
 import type { RunningCommand } from '../running-command.ts';
+import { PageEntries } from './page-entries.ts';
 import { PageKey } from './page-key.ts';
 import type { Patcher } from './patcher.ts';
 
@@ -42,6 +43,7 @@ export class StoredPages {
   readonly #running: RunningCommand;
   readonly #patcher: Patcher;
   readonly #key = new PageKey();
+  readonly #entries = new PageEntries();
   readonly #view = new RecordView();
   readonly #version: BlindVersion;
   #slab = ByteRange.of(new Uint8Array(0));
@@ -71,18 +73,27 @@ export class StoredPages {
    * the end of the event-loop turn, or for ever if `copies` is set. Throws `NEEDS_LOAD` if a disk read is needed.
    */
   read(db: number, id: CollectionId, number: number, copies: boolean): ByteRange | undefined {
-    const view = this.#view;
+    const { memtable } = this.#engine;
+    const key = this.#key.aim(db, id, number);
     this.lookups += 1;
-    this.#hasMissed = true;
-    const isFound = this.#engine.read(this.#key.aim(db, id, number), view);
-    this.#hasMissed = false;
-    if (!isFound) return undefined;
-    const { bytes, start } = view;
+    const ref = copies ? 0 : this.#entries.find(memtable, this.#key, id, number);
+    if (ref === 0) return this.#readCopy(key);
+    const bytes = memtable.bytesOf(ref);
+    const start = memtable.recordAt(ref);
     if (winnerType(bytes, start) !== PAGE) return undefined;
     const valueAt = winnerValueAt(bytes, start);
-    const valueEnd = valueAt + winnerValueBytes(bytes, start);
-    if (copies || view.from !== FROM_ACTIVE) return this.copy(bytes, valueAt, valueEnd);
-    return new ByteRange(bytes, this.#engine.memtable.wordsOf(view.ref), valueAt, valueEnd);
+    return new ByteRange(bytes, memtable.wordsOf(ref), valueAt, valueAt + winnerValueBytes(bytes, start));
+  }
+
+  #readCopy(key: EngineKey): ByteRange | undefined {
+    const view = this.#view;
+    this.#hasMissed = true;
+    const isFound = this.#engine.read(key, view);
+    this.#hasMissed = false;
+    const { bytes, start } = view;
+    if (!isFound || winnerType(bytes, start) !== PAGE) return undefined;
+    const valueAt = winnerValueAt(bytes, start);
+    return this.copy(bytes, valueAt, valueAt + winnerValueBytes(bytes, start));
   }
 
   /** Returns the key of the page whose lookup has just thrown, if the last lookup did. */
@@ -118,7 +129,7 @@ export class StoredPages {
     const key = this.#key.aim(db, id, number);
     const view = this.#view;
     // Even a new page may have a record: the absent one, if a write that created it was rolled back on this replica.
-    view.assume(memtable.find(key), Math.max(storedBytes, 0));
+    view.assume(this.#entries.find(memtable, this.#key, id, number), Math.max(storedBytes, 0));
     if (draft === undefined) {
       const ref = engine.stage(key, view, ABSENT.length, false);
       copyBytes(ABSENT, 0, ABSENT.length, memtable.bytesOf(ref), memtable.recordAt(ref));
