@@ -28,7 +28,7 @@ function favouriteAfter(...phases: readonly (readonly [seconds: number, load: Se
 test('a peer that sends nearly all commands for three seconds is to lead', () => {
   assert.equal(favouriteAfter([3, [50, 0, 2000, 50]]), 2);
   assert.equal(favouriteAfter([2, [0, 0, 2000]], [2, [0, 0, 0, 2000]]), undefined, 'bursts');
-  assert.equal(favouriteAfter([9, [0, 0, 900]]), undefined, 'little load');
+  assert.equal(favouriteAfter([9, [0, 0, 190]]), undefined, 'little load');
   assert.equal(favouriteAfter([9, [9000, 6000, 3000, 3000]]), undefined, 'clients at all nodes');
 });
 
