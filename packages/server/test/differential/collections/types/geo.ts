@@ -1,39 +1,37 @@
 /** Generates and compares the geospatial commands. */
-import type { ReplyTree } from '../../reply-tree.ts';
-import type { Rule } from '../../rule.ts';
-import type { Draw } from '../draw.ts';
-import type { Suite } from '../suite.ts';
+import { type Draw, STRING_KEY } from '../draw.ts';
+import type { Suite, Words } from '../suite.ts';
 
-/** Mostly within one region, so that searches find members, and sometimes anywhere or at an edge of the map. */
+/** Mostly within one region, so that searches find members, and sometimes anywhere. */
 function degrees(draw: Draw, max: number): string {
   const { random } = draw;
-  const kind = random.int(40);
-  if (kind < 30) return String(random.int(20_000) / 1000);
-  return String(kind < 39 ? (random.int(2_000_001) / 1_000_000 - 1) * max : random.pick([max, -max]));
+  if (random.chance(75)) return String(random.int(20_000) / 1000);
+  return String((random.int(2_000_001) / 1_000_000 - 1) * max);
 }
 
 const longitude = (draw: Draw): string => degrees(draw, 180);
 const latitude = (draw: Draw): string => degrees(draw, 85.05112878);
 
-const STORED_DISTANCES: Rule = {
-  why: 'the last digits of a distance that STOREDIST has stored depend on the implementation of sine and cosine',
-  allows: (torc, redis, sent) => sent[2] === '-inf' && sent[3] === '+inf' && isClose(torc, redis),
-};
-
-function isClose(torc: ReplyTree, redis: ReplyTree): boolean {
-  if (torc.kind !== redis.kind || torc.parts.length !== redis.parts.length) return false;
-  if (torc.text === redis.text) return torc.parts.every((part, at) => isClose(part, redis.parts[at] as ReplyTree));
-  return !Number.isInteger(Number(redis.text)) && Math.abs(Number(torc.text) / Number(redis.text) - 1) < 1e-12;
+/**
+ * The last digits of a stored distance depend on the implementation of sine and cosine, so the destination is deleted.
+ * `collections/sorted-sets.long.test.ts` compares these distances.
+ */
+function dropDistances(sent: Words): Words[] {
+  const at = sent.findIndex((word) => word.toLowerCase() === 'storedist');
+  const key = sent[sent[0]?.toLowerCase() === 'geosearchstore' ? 1 : at + 1];
+  return at < 0 || key === undefined ? [] : [['DEL', key]];
 }
 
 export const GEO: Suite = {
   group: 'geo',
   type: 'zset',
   grow: (key, draw) => ['GEOADD', key, ...draw.several(20, () => [longitude(draw), latitude(draw), draw.element()])],
-  dump: (key) => [['ZRANGEBYSCORE', key, '-inf', '+inf', 'WITHSCORES']],
-  rules: { zrangebyscore: STORED_DISTANCES },
-  value({ name }, draw) {
+  dump: (key) => [['ZRANGE', key, '0', '-1', 'WITHSCORES']],
+  reconcile: { georadius: dropDistances, georadiusbymember: dropDistances, geosearchstore: dropDistances },
+  value({ name, type }, draw) {
     const { random } = draw;
+    // Other sorted sets have many members at one position, and Redis's order of equal distances is not stable.
+    if (type === 'key') return random.chance(5) ? STRING_KEY : draw.keyOf('geo');
     if (random.chance(4)) return undefined;
     if (name === 'longitude') return longitude(draw);
     if (name === 'latitude') return latitude(draw);

@@ -1,5 +1,6 @@
 /** Generates and compares the commands on sorted sets. */
-import { sameShape, scanStep } from '../../rule.ts';
+import { line, type ReplyTree } from '../../reply-tree.ts';
+import { type Rule, sameShape, scanStep } from '../../rule.ts';
 import type { Draw } from '../draw.ts';
 import type { Suite, Words } from '../suite.ts';
 
@@ -7,6 +8,29 @@ const ODD_SCORES = ['', '(', ' 2', '0x10', '1e400', '1e-400', '4.9e-324', '1e17'
 
 /** All scores of this key are equal. Otherwise Redis's answer to a range of names depends on chance. */
 const LEX_KEY = '{t}names';
+
+const ZERO_SIGN: Rule = {
+  why: 'a score of -0 is stored as 0, which Redis does only while a sorted set is small',
+  allows: (torc, redis) => line(torc).replaceAll('"-0"', '"0"') === line(redis).replaceAll('"-0"', '"0"'),
+};
+
+/** In a small sorted set, Redis's ZSCAN also prints large integers without an exponent. */
+const SCAN: Rule = {
+  ...scanStep(2),
+  allows: (torc, redis, sent) => scanStep(2).allows(withPlainScores(torc), withPlainScores(redis), sent),
+};
+
+function withPlainScores(reply: ReplyTree): ReplyTree {
+  const [cursor, page] = reply.parts;
+  if (cursor === undefined || page === undefined) return reply;
+  const plain = (text = ''): string => (text.includes('inf') ? text : String(Number(text)));
+  const parts = page.parts.map((part, at) => (at % 2 === 0 ? part : { ...part, text: plain(part.text) }));
+  return { ...reply, parts: [cursor, { ...page, parts }] };
+}
+
+const RETURN_STORED_SCORES =
+  'bzmpop bzpopmax bzpopmin zadd zdiff zincrby zinter zmpop zmscore zpopmax zpopmin zrange zrangebyscore zrevrange ' +
+  'zrevrangebyscore zscore zunion';
 
 function score(draw: Draw): string {
   return draw.random.chance(5) ? draw.random.pick(ODD_SCORES) : draw.double();
@@ -85,7 +109,8 @@ export const SORTED_SET: Suite = {
     zunionstore: (draw) => [draw.key(), ...combination(draw)],
   },
   rules: {
-    zscan: scanStep(2),
+    ...Object.fromEntries(RETURN_STORED_SCORES.split(' ').map((name) => [name, ZERO_SIGN])),
+    zscan: SCAN,
     zrandmember: sameShape('the result is random'),
   },
 };
