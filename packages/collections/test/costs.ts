@@ -35,7 +35,7 @@ function fill(store: MemoryStore, count: number, add: (collection: Collection, n
   }
 }
 
-export function assertAtMost(factor: number, cost: Cost, base: Cost, name: string): void {
+function assertAtMost(factor: number, cost: Cost, base: Cost, name: string): void {
   const isWithin = cost.lookups <= factor * base.lookups && cost.bytes <= factor * base.bytes;
   assert.ok(isWithin, `${name} costs ${JSON.stringify(cost)}, over ${factor} times ${JSON.stringify(base)}`);
 }
