@@ -1,6 +1,5 @@
 /** Measures what operations on large collections cost, in page lookups and written bytes. */
 import assert from 'node:assert/strict';
-import { asciiBytes } from '@torc/base/bytes';
 import { LIST } from '@torc/base/record/value-type';
 import { SimRandom } from '@torc/sim/random';
 import type { Collection } from '../src/collection.ts';
@@ -17,9 +16,17 @@ interface Cost {
 }
 
 const SAMPLES = 1000;
-const FILL_BATCH = 20_000;
+const FILL_BATCH = 5000;
 
-const memberOf = (number: number): Span => Span.of(asciiBytes(String(number).padStart(12, '0')));
+const MEMBER = Span.of(new Uint8Array(12));
+
+/** Returns a number's 12 digits. They are valid until the next call. */
+function memberOf(number: number): Span {
+  for (let at = MEMBER.end - 1, rest = number; at >= 0; at -= 1, rest = Math.floor(rest / 10)) {
+    MEMBER.bytes[at] = 0x30 + (rest % 10);
+  }
+  return MEMBER;
+}
 
 function costOf(store: MemoryStore, count: number, operation: (collection: Collection) => void): Cost {
   const { lookups, writtenBytes } = store;
@@ -33,6 +40,26 @@ function fill(store: MemoryStore, count: number, add: (collection: Collection, n
       for (let number = first; number < Math.min(count, first + FILL_BATCH); number += 1) add(collection, number);
     });
   }
+}
+
+/**
+ * Builds a set with scores below `size`. Each batch covers a narrow range of hash values and of scores, so it rewrites
+ * few pages. Within a batch the order is random, so pages are as full as after random insertions.
+ */
+function largeSet(size: number, random: SimRandom): MemoryStore {
+  const store = new MemoryStore(DEFAULT_TREE_SIZES, SORTED_SET_SHAPE);
+  store.run((collection) => collection.head.setHashed());
+  const { head } = store.open();
+  const byHash = new Float64Array(size).map((_, number) => (head.hash(memberOf(number)) >>> 8) * size + number).sort();
+  fill(store, size, (collection, at) => {
+    const first = at - (at % FILL_BATCH);
+    const end = Math.min(size, first + FILL_BATCH);
+    const picked = at + random.below(end - at);
+    const number = (byHash[picked] as number) % size;
+    byHash[picked] = byHash[at] as number;
+    new SortedSet(collection).set(memberOf(number), first + random.below(end - first));
+  });
+  return store;
 }
 
 function assertAtMost(factor: number, cost: Cost, base: Cost, name: string): void {
@@ -54,16 +81,15 @@ export function assertLogarithmic(smallSize: number, largeSize: number, factor: 
 /** Returns the cost of each logarithmic operation in a collection of `size` elements, by the name of its command. */
 function costsAt(size: number): Map<string, Cost> {
   const random = new SimRandom(size);
-  const store = new MemoryStore(DEFAULT_TREE_SIZES, SORTED_SET_SHAPE);
-  fill(store, size, (collection, number) => new SortedSet(collection).set(memberOf(number), random.below(1e9)));
+  const store = largeSet(size, random);
   const sample = (operation: (set: SortedSet) => unknown): Cost =>
     costOf(store, SAMPLES, (collection) => operation(new SortedSet(collection)));
   return new Map([
     ['ZRANK', sample((set) => assert.notEqual(set.rank(memberOf(random.below(size))), undefined))],
-    ['ZCOUNT', sample((set) => set.countBelow(random.below(1e9), true))],
+    ['ZCOUNT', sample((set) => set.countBelow(random.below(size), true))],
     ['ZREVRANGE of 10 at any offset', sample((set) => walkBack(set, 10 + random.below(size - 10), 10))],
-    ['ZADD of a new score', sample((set) => set.set(memberOf(random.below(size)), random.below(1e9)))],
-    ['ZADD of a new member', sample((set) => set.set(memberOf(set.count), random.below(1e9)))],
+    ['ZADD of a new score', sample((set) => set.set(memberOf(random.below(size)), random.below(size)))],
+    ['ZADD of a new member', sample((set) => set.set(memberOf(set.count), random.below(size)))],
     ['LPOP', listPopCost(size)],
   ]);
 }

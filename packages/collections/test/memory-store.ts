@@ -101,10 +101,10 @@ export class MemoryStore implements PageStore {
   }
 
   #resultOf(draft: Draft): ByteRange {
-    const splices = ByteRange.of(new Uint8Array(draft.spliceBytes));
+    const splices = ByteRange.of(Buffer.allocUnsafe(draft.spliceBytes));
     assert.equal(draft.writeSplices(splices.words, 0), splices.end);
     this.writtenBytes += splices.end;
-    const patched = Buffer.alloc(draft.peakBytes);
+    const patched = Buffer.allocUnsafe(draft.peakBytes);
     patched.set(draft.base.view());
     let end = draft.base.length;
     for (let at = 0; at < splices.end; ) {

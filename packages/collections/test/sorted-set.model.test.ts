@@ -34,7 +34,9 @@ class Model {
   /** Long members differ only beyond the prefix that a leaf or a separator holds. */
   #member(): string {
     const random = this.#random;
-    return (['', '', '', '\0', 'x'.repeat(600)][random.below(5)] as string) + String(random.below(60)).replace(/^0/, '');
+    return (
+      (['', '', '', '\0', 'x'.repeat(600)][random.below(5)] as string) + String(random.below(60)).replace(/^0/, '')
+    );
   }
 
   #score(): number {
@@ -125,7 +127,10 @@ describe('sorted sets', () => {
     store.run((collection) => new SortedSet(collection).set(span('ann'), 1.5));
     const order = '01000000 1700 00000100 bff800000b000b00 bff8000000000000616e6e';
     const empty = '00000000 0400 00000000';
-    assert.equal(Buffer.from(store.head.view()).toString('hex'), `01000300${order}${empty}${empty}`.replaceAll(' ', ''));
+    assert.equal(
+      Buffer.from(store.head.view()).toString('hex'),
+      `01000300${order}${empty}${empty}`.replaceAll(' ', ''),
+    );
   });
 
   for (let seed = 1; seed <= SEEDS; seed += 1) {

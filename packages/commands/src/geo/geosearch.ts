@@ -67,7 +67,8 @@ function* selectMatches(set: SortedSet | undefined, query: SearchQuery): Steps<M
 function* storeMatches(set: SortedSet | undefined, query: SearchQuery, result: SortedSet): Steps {
   const needsSorting = query.count < Infinity && !query.switches.has('any');
   for (const match of needsSorting ? yield* selectMatches(set, query) : matchesOf(set, query)) {
-    if (match !== undefined) result.set(match.member, query.storesDistances ? match.distanceM / query.unitM : match.score);
+    if (match !== undefined)
+      result.set(match.member, query.storesDistances ? match.distanceM / query.unitM : match.score);
     if (match === undefined || result.count % MEMBERS_PER_STEP === 0) yield;
   }
 }

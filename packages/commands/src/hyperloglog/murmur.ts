@@ -29,7 +29,9 @@ export class Word64 {
   multiply(): this {
     const { high, low } = this;
     // Both partial products are below 2^48, so they are exact.
-    const carry = Math.floor(((low >>> 16) * MULTIPLIER_LOW + Math.floor(((low & 0xffff) * MULTIPLIER_LOW) / 0x10000)) / 0x10000);
+    const carry = Math.floor(
+      ((low >>> 16) * MULTIPLIER_LOW + Math.floor(((low & 0xffff) * MULTIPLIER_LOW) / 0x10000)) / 0x10000,
+    );
     return this.set(
       carry + Math.imul(low, MULTIPLIER_HIGH) + Math.imul(high, MULTIPLIER_LOW),
       Math.imul(low, MULTIPLIER_LOW),
@@ -42,10 +44,15 @@ const BLOCK = new Word64();
 
 /** The result is valid until the next call. */
 export function murmurHash64A(bytes: Uint8Array, start: number, end: number, seed: number): Word64 {
-  HASH.set(0, end - start).multiply().xor(0, seed);
+  HASH.set(0, end - start)
+    .multiply()
+    .xor(0, seed);
   let at = start;
   for (; at + 8 <= end; at += 8) {
-    BLOCK.set(readU32(bytes, at + 4), readU32(bytes, at)).multiply().xorShifted().multiply();
+    BLOCK.set(readU32(bytes, at + 4), readU32(bytes, at))
+      .multiply()
+      .xorShifted()
+      .multiply();
     HASH.xor(BLOCK.high, BLOCK.low).multiply();
   }
   for (let index = 0; at + index < end; index += 1) {

@@ -70,7 +70,8 @@ const pfadd: Row = {
   replyIfChanged: ONE_REPLY,
   run(call): void {
     const stored = readString(call, 1) ? viewedValue(call) : undefined;
-    const value = stored !== undefined && isDense(stored) ? addToDense(call.args, stored) : addToSparse(call.args, stored);
+    const value =
+      stored !== undefined && isDense(stored) ? addToDense(call.args, stored) : addToSparse(call.args, stored);
     if (value === undefined) return call.reply.integer(0);
     rewrite(call, value);
     notify(call, 'pfadd', 1);

@@ -65,7 +65,12 @@ function reading(by?: Range['by'], isReverse?: boolean): Pick<Row, 'flags' | 'ke
       const set = lookUpSortedSet(call, 1);
       if (set === undefined) return reply.array(0);
       const ranks = ranksOf(set, query.range, query);
-      yield* replyMembers(reply, layoutOf(reply, query.withScores), cursorOver(set, ranks, query.isReverse), ranks.count);
+      yield* replyMembers(
+        reply,
+        layoutOf(reply, query.withScores),
+        cursorOver(set, ranks, query.isReverse),
+        ranks.count,
+      );
     }),
   };
 }

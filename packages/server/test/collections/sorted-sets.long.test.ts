@@ -24,7 +24,8 @@ async function same(...commands: (string | Sent)[]): Promise<void> {
 }
 
 async function scores(): Promise<void> {
-  const odd = '0x1.8p1 1e-320 1e-400 1e400 1e21 123456789012345678 9007199254740991 -9007199254740991 0.1 1e-5 5. 0e999';
+  const odd =
+    '0x1.8p1 1e-320 1e-400 1e400 1e21 123456789012345678 9007199254740991 -9007199254740991 0.1 1e-5 5. 0e999';
   for (const score of `${odd} infinity -INF nan 0x 1e --1 +7 -0 0x0p5`.split(' ')) {
     await same(`ZADD z ${score} m`, 'ZSCORE z m', `ZCOUNT z (${score} +inf`, `ZINCRBY z ${score} m`, 'DEL z');
   }
@@ -55,7 +56,10 @@ async function edgesOfTheMap(): Promise<void> {
   const random = new Seeded(2);
   const near = (max: number): string => `${random.pick([max, -max]) * (1 - random.int(1000) ** 2 / 2e6)}`;
   const edges = ['180 0 east', '-180 1 west', '2 85.05112878 north', '3 -85.05112878 south', '180 85.05112878 corner'];
-  await same(`GEOADD g ${edges.join(' ')}`, `GEOADD g ${times(1500, (n) => `${near(180)} ${near(85)} m${n}`).join(' ')}`);
+  await same(
+    `GEOADD g ${edges.join(' ')}`,
+    `GEOADD g ${times(1500, (n) => `${near(180)} ${near(85)} m${n}`).join(' ')}`,
+  );
   const names = 'east west north south corner';
   await same('ZRANGE g 0 -1 WITHSCORES', `GEOPOS g ${names}`, `GEOHASH g ${names}`, 'GEODIST g east west');
   for (let round = 0; round < 40; round += 1) {
@@ -78,7 +82,13 @@ async function exchangedHyperLogLogs(): Promise<void> {
     const { torc, redis } = await pair.one('GET', 'h');
     await pair.torc.send([['SET', 'h', bytesOf(redis)]]);
     await pair.redis.send([['SET', 'h', bytesOf(torc)]]);
-    await same('PFCOUNT h', ['PFADD', 'h', ...times(200, (n) => `more${n}`)], 'PFCOUNT h', 'PFMERGE all h', 'PFCOUNT all');
+    await same(
+      'PFCOUNT h',
+      ['PFADD', 'h', ...times(200, (n) => `more${n}`)],
+      'PFCOUNT h',
+      'PFMERGE all h',
+      'PFCOUNT all',
+    );
   }
   await same('EXPIREAT h 4102444800', 'PFMERGE h all', 'PFADD h last', 'EXPIRETIME h');
 }
