@@ -9,6 +9,8 @@ import { line, type ReplyTree } from '../differential/reply-tree.ts';
 import { LoneNode } from '../support/lone-node.ts';
 
 let pair: Pair;
+/** Further connections to the same servers. */
+let waiter: Pair;
 
 const bytesOf = ({ text = '' }: ReplyTree): Buffer => Buffer.from(text, 'latin1');
 const textsOf = ({ parts }: ReplyTree): string[] => parts.map(({ text = '' }) => text);
@@ -50,6 +52,23 @@ async function largeSets(): Promise<void> {
   } while (cursor !== '0');
   assert.deepEqual(scanned.sort(), textsOf((await pair.one('ZRANGE', 'a', '0', '-1')).redis).sort());
   await same(add('a'), 'ZRANGE a 0 -1 WITHSCORES', 'ZREMRANGEBYRANK a 0 -1', 'EXISTS a');
+}
+
+async function blockedPops(): Promise<void> {
+  await same('ZADD source 1 a 2 b 3 c');
+  const pops = ['BZPOPMIN none z 0', 'BZPOPMAX z 0', 'BZMPOP 0 2 none z MAX COUNT 2'];
+  const writes = ['ZINCRBY z 1.5 a', 'GEOADD z 1 2 a 3 4 b', 'ZUNIONSTORE z 1 source'];
+  for (const [at, pop] of pops.entries()) {
+    const popped = waiter.one(...pop.split(' '));
+    for (let isBlocked = false; !isBlocked; ) {
+      const { torc, redis } = await pair.one('INFO', 'clients');
+      isBlocked = [torc, redis].every(({ text }) => text?.includes('\nblocked_clients:1'));
+    }
+    await same(writes[at] as string);
+    const { torc, redis } = await popped;
+    assert.equal(line(torc), line(redis));
+    await same('ZRANGE z 0 -1', 'DEL z');
+  }
 }
 
 async function edgesOfTheMap(): Promise<void> {
@@ -120,12 +139,14 @@ describe('sorted sets, geo and HyperLogLogs', { skip: torcOnly || redisServerMis
   before(async () => {
     const [node, redis] = [servers.use(await LoneNode.start()), servers.use(await RedisProcess.start())];
     pair = servers.use(await Pair.open(node.port, redis.port, 2));
+    waiter = servers.use(await Pair.open(node.port, redis.port, 3));
   });
   beforeEach(() => same('FLUSHALL'));
   after(() => servers.disposeAsync());
 
   test('unusual scores are parsed and printed as in Redis', scores);
   test('members of a large removed range are gone for every command', largeSets);
+  test('every kind of write wakes a blocked pop', blockedPops);
   test('searches near the poles and the date line, and stored distances', edgesOfTheMap);
   test("each server reads the other's HyperLogLogs", exchangedHyperLogLogs);
   test('corrupt HyperLogLogs give the same errors', corruptHyperLogLogs);
