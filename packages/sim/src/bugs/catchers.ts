@@ -73,7 +73,15 @@ const clusterRun: Catcher = {
   name: 'ring run: answers and replicas',
   cost: 1,
   async run(seed, planted) {
-    const plan = drawPlan({ seed, operations: 400, pace: 'trickle', dcs: 1, takesDisks: false, changes: 0 });
+    const plan = drawPlan({
+      seed,
+      operations: 400,
+      pace: 'trickle',
+      dcs: 1,
+      takesDisks: false,
+      changes: 0,
+      hasCollections: false,
+    });
     return (await new ClusterRun({ plan, planted }).run()).violations;
   },
 };

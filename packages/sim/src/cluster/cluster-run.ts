@@ -8,6 +8,7 @@ import { InvariantError } from '@torc/base/assert';
 import { groupBy } from '@torc/base/group-by';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { DEFAULT_HINT_POLICY } from '@torc/node/hints/hint-policy';
+import { CollectionLoad } from '../collections/collection-load.ts';
 import { CALM_NETWORK, CRUEL_NETWORK } from '../network/settings.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
@@ -42,6 +43,8 @@ export interface ClusterRunResult {
   /** Keys that two clients wrote concurrently. */
   readonly contended: readonly string[];
   readonly registers: RegisterCounts;
+  /** Operations on collections by outcome, and their histories by verdict. */
+  readonly collections: Readonly<Record<string, number>>;
   /** Number of injected faults, by kind. */
   readonly faults: ReadonlyMap<FaultKind, number>;
   readonly reached: ReadonlyMap<string, number>;
@@ -62,6 +65,7 @@ export class ClusterRun {
   readonly #probe: SimProbe;
   readonly #world: ClusterWorld;
   readonly #faults: FaultRunner;
+  readonly #collections: CollectionLoad | undefined;
   readonly #violations: string[] = [];
   readonly #scans: Scan[] = [];
   readonly #samples: DiskSample[] = [];
@@ -70,6 +74,7 @@ export class ClusterRun {
   constructor(options: ClusterRunOptions) {
     const plan = 'plan' in options ? options.plan : drawPlan(options);
     const random = new SimRandom(plan.seed).fork('cluster run');
+    const { collections } = plan.workload;
     this.#plan = plan;
     this.#random = random;
     this.#probe = new SimProbe({ random: random.fork('probe'), cruelty: 0.2, planted: options.planted ?? [] });
@@ -80,6 +85,7 @@ export class ClusterRun {
       skewMs: 1000,
       roomyShare: 0.7,
       hasSlack: true,
+      hasTinyPages: collections?.hasTinyPages,
       lingersMs: 300,
       settings: plan.shape.isCruel === true ? CRUEL_NETWORK : CALM_NETWORK,
       hintPolicy: { tombstoneGraceMs: plan.shape.tombstoneGraceMs ?? DEFAULT_HINT_POLICY.tombstoneGraceMs },
@@ -90,6 +96,8 @@ export class ClusterRun {
     });
     this.#faults = new FaultRunner(this.#world, random.fork('fault runner'));
     this.log = new CallLog(this.#world);
+    this.#collections =
+      collections && new CollectionLoad(plan, collections, this.#world, this.log, random.fork('collections'));
   }
 
   async run(): Promise<ClusterRunResult> {
@@ -112,6 +120,7 @@ export class ClusterRun {
       operations: this.log.counts(),
       contended: this.log.contended(),
       registers: this.#registers,
+      collections: this.#collections?.counts ?? {},
       faults: new Map([...struck].map(([kind, { length }]) => [kind, length])),
       reached: this.#probe.counts,
       virtualMs: scheduler.nowMs(),
@@ -129,7 +138,7 @@ export class ClusterRun {
     const clients = plan.workload.clients.map(
       (client) => new ClusterClient(client, shared, this.#random.fork(`client ${client.name}`)),
     );
-    await world.settle(Promise.all(clients.map((client) => client.run())));
+    await world.settle(Promise.all([...clients, this.#collections].flatMap((client) => client?.run() ?? [])));
   }
 
   async #heal(): Promise<void> {
@@ -146,7 +155,9 @@ export class ClusterRun {
       left = await this.#untilHealed(keys);
     }
     this.#violations.push(...left.map((what) => `after healing: ${what}`));
-    if (left.length === 0) await world.settle(Promise.all(keys.map((key) => this.#readLast(key))));
+    if (left.length > 0) return;
+    await world.settle(Promise.all(keys.map((key) => this.#readLast(key))));
+    this.#violations.push(...((await this.#collections?.judgeHealed()) ?? []));
   }
 
   /**
@@ -176,6 +187,7 @@ export class ClusterRun {
 
   async #judge(): Promise<void> {
     for (const sample of this.#samples) this.#violations.push(...(await judgeDisks(sample)));
+    this.#violations.push(...(this.#collections?.judgeHistories() ?? []));
     for (const scan of this.#scans) this.#violations.push(...judgeScan(scan, this.log.calls));
     this.#probe.counts.set('judged: disks', this.#samples.length).set('judged: scans', this.#scans.length);
     const diverged = this.#probe.counts.get('trees: differs') ?? 0;

@@ -16,6 +16,7 @@ import {
   type PlacementClass,
   type Topology,
 } from '@torc/cluster/topology/topology';
+import { DEFAULT_TREE_SIZES, TINY_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { Partitions } from '@torc/node/replication/partitions';
@@ -55,6 +56,8 @@ export interface ClusterWorldOptions {
    * tiny default sizes.
    */
   readonly roomyShare?: number;
+  /** Whether collections have tiny pages, so that a few dozen elements make a deep tree. */
+  readonly hasTinyPages?: boolean | undefined;
   readonly settings?: NetworkSettings;
   readonly hintPolicy?: Partial<HintPolicy>;
   readonly spareAfterMs?: number | undefined;
@@ -216,6 +219,7 @@ export class ClusterWorld {
     // larger memtables and tables. Member 1 always keeps the tiny sizes.
     const sizes = place.actor > 1 && random.fork('sizes').chance(this.#options.roomyShare ?? 0) ? ROOMY : {};
     const engine = { ...drawEngineOptions(random.fork('engine')), ...sizes, scrubBytesPerSecond: 0 };
+    const treeSizes = this.#options.hasTinyPages === true ? TINY_TREE_SIZES : DEFAULT_TREE_SIZES;
     return new SimMember({
       ...place,
       scheduler: this.scheduler,
@@ -223,7 +227,7 @@ export class ClusterWorld {
       network: this.network,
       random,
       probe,
-      options: { ...DEFAULT_NODE_OPTIONS, engine, buckets: this.#topology.buckets },
+      options: { ...DEFAULT_NODE_OPTIONS, engine, treeSizes, buckets: this.#topology.buckets },
       skewMs: Math.floor((random.fraction() * 2 - 1) * skewMs),
       rate: skewMs === 0 ? 1 : 1 + (random.fraction() - 0.5) * 0.001,
       topology: first,

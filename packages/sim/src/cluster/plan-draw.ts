@@ -9,9 +9,18 @@
  * A fourth pace, `hours`, is used only on request. It lasts for hours, with a fault in most minutes.
  */
 import type { Level } from '@torc/base/level';
+import { COLLECTION_TYPES } from '../collections/draw-commands.ts';
 import { SimRandom } from '../random.ts';
 import { drawChanges, drawFaults, type Fault, isChange } from './fault-plan.ts';
-import type { ClientPlan, ClusterPlan, MemberPlan, PacePlan, ShapePlan, WorkloadPlan } from './plan.ts';
+import type {
+  ClientPlan,
+  ClusterPlan,
+  CollectionsPlan,
+  MemberPlan,
+  PacePlan,
+  ShapePlan,
+  WorkloadPlan,
+} from './plan.ts';
 
 export const PACES = ['dense', 'bursts', 'trickle'] as const;
 /** The workload timing patterns that can be requested explicitly. */
@@ -32,6 +41,8 @@ export interface DrawOptions {
   readonly takesDisks?: boolean;
   /** Number of membership changes. Default: chosen by the seed. */
   readonly changes?: number;
+  /** Whether further clients use collections. Default: chosen by the seed. */
+  readonly hasCollections?: boolean;
 }
 
 const CLIENTS = 8;
@@ -70,6 +81,7 @@ export function drawPlan(options: DrawOptions): ClusterPlan {
     pace,
     hasScripts: random.fork('scripts').chance(0.5),
     clients: Array.from({ length: CLIENTS }, (_, n) => drawClient(random.fork(`client ${n}`), n, each, dcs)),
+    ...drawCollections(random.fork('collections'), each, options.hasCollections),
   };
   const count = options.faults ?? 14 + (name === 'trickle' ? rounds : Math.floor(lastsMs / MINUTE_MS));
   const takesDisks = options.takesDisks ?? random.fork('disks').chance(0.5);
@@ -92,6 +104,13 @@ export function drawPlan(options: DrawOptions): ClusterPlan {
   const few = doubles ? { partitionBits: shape.partitionBits - 2, partitionsPerMember: 4 } : {};
   const layout = random.fork('layout').chance(0.2) ? { isUnsharded: true } : {};
   return { format: 1, seed, shape: { ...shape, ...few, ...layout, tombstoneGraceMs, spareAfterMs }, workload, faults };
+}
+
+function drawCollections(random: SimRandom, each: number, isWanted?: boolean): { collections?: CollectionsPlan } {
+  if (!(isWanted ?? random.fork('wanted').chance(0.75))) return {};
+  const hasTinyPages = random.chance(0.8);
+  const operations = Math.ceil(each / 2);
+  return { collections: { clients: 3, operations, types: COLLECTION_TYPES, hasQueues: true, hasTinyPages } };
 }
 
 /** Usually one data centre with three to five nodes; for some seeds, two or three data centres. */

@@ -7,6 +7,7 @@
  */
 import type { Level } from '@torc/base/level';
 import type { DcCopies } from '@torc/cluster/topology/topology';
+import type { CollectionType } from '../collections/draw-commands.ts';
 import { FAULT_KINDS, type Fault } from './fault-plan.ts';
 
 /**
@@ -67,6 +68,18 @@ export interface WorkloadPlan {
   /** Whether some requests for those keys are Lua scripts. */
   readonly hasScripts?: boolean;
   readonly clients: readonly ClientPlan[];
+  /** Further clients, which use collections. Without this field the run has only strings. */
+  readonly collections?: CollectionsPlan | undefined;
+}
+
+export interface CollectionsPlan {
+  readonly clients: number;
+  /** The number of operations of each client. */
+  readonly operations: number;
+  readonly types: readonly CollectionType[];
+  /** Whether the clients also use job queues, with blocking pops. */
+  readonly hasQueues: boolean;
+  readonly hasTinyPages: boolean;
 }
 
 /**

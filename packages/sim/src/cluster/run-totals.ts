@@ -13,6 +13,8 @@ export interface TotalsData {
   readonly virtualMs: number;
   readonly operations: Readonly<Record<string, number>>;
   readonly registers: Readonly<Record<string, number>>;
+  /** Absent in totals that were stored before the simulator had collections. */
+  readonly collections?: Readonly<Record<string, number>>;
   readonly faults: Readonly<Record<string, number>>;
   readonly reached: Readonly<Record<string, number>>;
   /** The first violation of each failing seed. */
@@ -60,6 +62,7 @@ export class RunTotals {
       virtualMs: run.virtualMs,
       operations: { ...run.operations },
       registers: { ...run.registers },
+      collections: run.collections,
       faults: run.faults,
       reached: run.reached,
       violations: what === undefined ? [] : [{ seed: run.seed, what }],
@@ -79,6 +82,7 @@ export class RunTotals {
       virtualMs: mine.virtualMs + other.virtualMs,
       operations: sum(mine.operations, other.operations),
       registers: sum(mine.registers, other.registers),
+      collections: sum(mine.collections ?? {}, other.collections ?? {}),
       faults: sum(mine.faults, other.faults),
       reached: sum(mine.reached, other.reached),
       violations: [...mine.violations, ...other.violations],
@@ -97,6 +101,7 @@ export class RunTotals {
       `seeds that count: ${counting}, ${(countingMs / HOUR_MS).toFixed(2)} simulated hours${short}`,
       `operations: ${reads + writes} (${applied} applied, ${rejected} rejected, ${unknown} unknown, ${silent} without answer)`,
       `linearizability of registers: ${listed(registers)}`,
+      `operations on collections: ${listed(this.#data.collections ?? {})}`,
       `faults: ${listed(faults)}`,
       `branches reached: ${listed(reached)}`,
       ...violations.map(({ seed, what }) => `VIOLATION seed ${seed}: ${what}`),

@@ -3,6 +3,7 @@
  * random node.
  */
 import type { Reply } from '@torc/wire/resp/reply';
+import { isCollectionKey } from '../collections/key-names.ts';
 import type { SimRandom } from '../random.ts';
 import { LATEST_DB } from './buckets.ts';
 import { isStrong, precedes, type Call, type CallLog, type Span } from './calls.ts';
@@ -26,7 +27,7 @@ export async function scanBucket(world: ClusterWorld, log: CallLog, random: SimR
     const [page] = (await connection?.send({ db: LATEST_DB, level: 'strict' }, [step])) ?? [];
     connection?.close();
     if (page?.outcome === 'applied') {
-      for (const key of page.values.slice(1)) keys.add(key);
+      for (const key of page.values.slice(1)) if (!isCollectionKey(key)) keys.add(key);
       cursor = page.values[0] as string;
       if (cursor === '0') return { keys, invoked, replied: log.now() };
     } else failures += 1;

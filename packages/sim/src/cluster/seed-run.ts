@@ -81,6 +81,7 @@ export function brokenRun({ seed, shape }: ClusterPlan, error: unknown): SeedRun
     operations: { writes: 0, reads: 0, applied: 0, rejected: 0, unknown: 0, silent: 0 },
     contended: 0,
     registers: { legal: 0, illegal: 0, undecided: 0 },
+    collections: {},
     faults: {},
     reached: {},
     virtualMs: 0,

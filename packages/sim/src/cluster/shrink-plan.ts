@@ -59,6 +59,7 @@ class PlanShrinker {
   async run(): Promise<Shrunk> {
     for (let before = ''; before !== JSON.stringify(this.#plan) && this.#budget.left > 0; ) {
       before = JSON.stringify(this.#plan);
+      await this.#fewerCollections();
       await this.#fewerOperations();
       await this.#fewerFaults();
       await this.#fewerClients();
@@ -85,6 +86,17 @@ class PlanShrinker {
     if (this.#budget.left <= 0) return;
     this.#budget.left -= 1;
     await this.#fails(plan);
+  }
+
+  async #fewerCollections(): Promise<void> {
+    if (this.#plan.workload.collections === undefined) return;
+    await this.#try(withWorkload(this.#plan, { collections: undefined }));
+    const plan = this.#plan;
+    const { collections } = plan.workload;
+    if (collections === undefined) return;
+    const fails = (operations: number): Promise<boolean> =>
+      this.#fails(withWorkload(plan, { collections: { ...collections, operations } }));
+    await shrinkNumber(collections.operations, 1, fails, this.#budget);
   }
 
   async #fewerOperations(): Promise<void> {

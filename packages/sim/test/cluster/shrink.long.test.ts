@@ -46,7 +46,16 @@ test('violations that differ in names and numbers are of one kind; others are no
 
 /** Dense and small, to keep the test fast: only the shrinker is being tested. */
 const drawn = (seed: number): ClusterPlan =>
-  drawPlan({ seed, operations: 400, faults: 12, pace: 'dense', dcs: 1, takesDisks: false, changes: 0 });
+  drawPlan({
+    seed,
+    operations: 400,
+    faults: 12,
+    pace: 'dense',
+    dcs: 1,
+    takesDisks: false,
+    changes: 0,
+    hasCollections: false,
+  });
 
 /** Searches for the first seed that fails. A fixed seed would stop failing whenever plan generation changes. */
 async function failingPlan(): Promise<ClusterPlan> {
@@ -75,7 +84,7 @@ test('a run that fails for a planted bug becomes much smaller, still fails, and 
 });
 
 test('a plan that does not fail is not shrunk', async () => {
-  const small = drawPlan({ seed: 2, operations: 40, faults: 0, pace: 'dense', dcs: 1 });
+  const small = drawPlan({ seed: 2, operations: 40, faults: 0, pace: 'dense', dcs: 1, hasCollections: false });
   const run = async (plan: ClusterPlan): Promise<readonly string[]> =>
     (await new ClusterRun({ plan }).run()).violations;
   assert.equal(await shrinkPlan(small, { run, mostRuns: 5 }), undefined);

@@ -1,0 +1,138 @@
+/** A client that sends one transaction on collections at a time, each to a node of its choice. */
+import type { Level } from '@torc/base/level';
+import { LATEST_DB } from '../cluster/buckets.ts';
+import type { SimConnection } from '../cluster/sim-connection.ts';
+import type { SimMember } from '../cluster/sim-member.ts';
+import type { SimRandom } from '../random.ts';
+import type { CollectionLoad, KeyPair } from './collection-load.ts';
+import { CommandDraw, drawTimeout, wholeReads } from './draw-commands.ts';
+import type { Words } from './model/keys.ts';
+import { MOVED_QUEUE, POPPED_QUEUES, WORK_IN_PROGRESS } from './key-names.ts';
+import type { Sending, Sent } from './send.ts';
+
+const HURRIED_MS = 50;
+const LOOK_MS = 20;
+const MAX_LOOKS = 5000;
+/** The longest pause between WATCH and EXEC, and before a client abandons a blocking pop. */
+const MAX_THINK_MS = 40;
+
+export class CollectionClient {
+  readonly #name: string;
+  readonly #load: CollectionLoad;
+  readonly #random: SimRandom;
+  readonly #draw: CommandDraw;
+  readonly #connections = new Map<SimMember, SimConnection>();
+  #jobs = 0;
+
+  constructor(name: string, load: CollectionLoad, random: SimRandom) {
+    this.#name = name;
+    this.#load = load;
+    this.#random = random;
+    this.#draw = new CommandDraw(random, name, load.plan.hasTinyPages ? 45 : 600);
+  }
+
+  /** Keeps to the bursts of the other clients, so that the ring is idle for as long as without this one. */
+  async run(): Promise<void> {
+    const { plan, pace, world, bursts } = this.#load;
+    const random = this.#random;
+    const beganMs = world.scheduler.nowMs();
+    for (let done = 0; done < plan.operations; done += 1) {
+      const burstMs = beganMs + Math.floor((done * bursts) / plan.operations) * pace.everyMs;
+      await world.sleep(Math.max(0, burstMs - world.scheduler.nowMs()) + random.fraction() * 2 * pace.pauseMs);
+      const connection = await this.#connect();
+      if (connection === undefined) continue;
+      if (plan.hasQueues && random.chance(0.25)) await this.#useQueue(connection);
+      else await this.#usePair(connection, this.#load.pickPair(random));
+    }
+  }
+
+  async #connect(): Promise<SimConnection | undefined> {
+    const { world } = this.#load;
+    for (let looks = 0; looks < MAX_LOOKS; looks += 1) {
+      const at = this.#random.pick(world.members);
+      if (at.member !== undefined) {
+        if (this.#connections.get(at)?.isOpen !== true) this.#connections.set(at, at.connect());
+        return this.#connections.get(at);
+      }
+      await world.sleep(LOOK_MS);
+    }
+    return undefined;
+  }
+
+  async #usePair(connection: SimConnection, pair: KeyPair): Promise<unknown> {
+    const [random, draw] = [this.#random, this.#draw];
+    const { db, type, keys } = pair;
+    const [key, other] = random.chance(0.8) ? keys : [keys[1], keys[0]];
+    const timeoutMs = random.chance(0.05) ? HURRIED_MS : undefined;
+    const ask = (form: Sending['form'], commands: readonly Words[], level: Level = this.#level()): Promise<Sent> =>
+      this.#load.transact(this.#name, connection, pair, { db, keys, level, form, commands, timeoutMs });
+    const kind = random.below(100);
+    // At `quorum`, commands on whole keys could become hints, which are not linearizable.
+    if (kind < 6) return ask('alone', [draw.onKey(key, other)], 'strict');
+    if (kind < 7) {
+      await ask('alone', [['SET', key, 'text']], 'strict');
+      return ask('alone', [['DEL', key]], 'strict');
+    }
+    if (kind < 12) {
+      // This read may be stale, so it is not in the history. It must still find a valid tree.
+      const commands = wholeReads(type, key);
+      return this.#load.send(this.#name, connection, { db, keys, level: 'one', form: 'alone', commands });
+    }
+    if (kind < 20) return this.#watchAndWrite(connection, pair);
+    const blocking = kind < 30 ? draw.blocking(type, key, other) : undefined;
+    if (blocking !== undefined) return ask('alone', [blocking]);
+    const commands = draw.commands(type, key, other);
+    if (kind >= 50 && commands.length === 1) return ask('alone', commands);
+    if (kind < 33) commands.push(['DEL', key]);
+    if (kind < 50) commands.push(...draw.commands(type, key, other), ...draw.commands(type, other, key));
+    return ask(random.pick(['multi', 'script']), commands, kind < 33 ? 'strict' : this.#level());
+  }
+
+  /** If the transaction runs, the watched key must still be as it was read. */
+  async #watchAndWrite(connection: SimConnection, pair: KeyPair): Promise<void> {
+    const { db, type, keys } = pair;
+    const [load, name] = [this.#load, this.#name];
+    const sending = { db, keys, level: 'strict', form: 'alone' } as const;
+    const watch = await load.send(name, connection, { ...sending, commands: [['WATCH', keys[0]]] });
+    const commands = wholeReads(type, keys[0]).slice(0, 1);
+    const read =
+      watch.outcome === 'applied' ? await load.transact(name, connection, pair, { ...sending, commands }) : watch;
+    if (read.outcome === 'applied') {
+      await load.world.sleep(this.#random.fraction() * MAX_THINK_MS);
+      const writes = this.#draw.commands(type, ...keys);
+      await load.transact(name, connection, pair, { ...sending, form: 'multi', commands: writes }, read);
+    }
+    // After a failure the key could still be watched.
+    connection.close();
+  }
+
+  async #useQueue(connection: SimConnection): Promise<void> {
+    const random = this.#random;
+    const { popped, moved } = this.#load.queues;
+    const ask = (...command: Words): Promise<Sent> => {
+      const sending = { db: LATEST_DB, keys: [], level: this.#level(), form: 'alone', commands: [command] } as const;
+      return this.#load.send(this.#name, connection, sending);
+    };
+    const isMoved = random.chance(0.5);
+    if (random.chance(0.45)) {
+      const jobs = Array.from({ length: random.pick([1, 1, 2]) }, () => `${this.#name}.job${(this.#jobs += 1)}`);
+      const { outcome } = await ask('RPUSH', isMoved ? MOVED_QUEUE : random.pick(POPPED_QUEUES), ...jobs);
+      for (const job of jobs) (isMoved ? moved : popped).pushed(job, outcome);
+    } else if (isMoved) {
+      const move = ask('BLMOVE', MOVED_QUEUE, WORK_IN_PROGRESS, 'LEFT', 'RIGHT', drawTimeout(random));
+      if (random.chance(0.1)) await this.#load.world.sleep(random.below(MAX_THINK_MS)).then(() => connection.close());
+      const { outcome, results } = await move;
+      const job = (results[0] ?? undefined) as string | undefined;
+      moved.moved(job, outcome);
+      if (job === undefined || !connection.isOpen || random.chance(0.3)) return;
+      moved.removed(job, (await ask('LREM', WORK_IN_PROGRESS, '1', job)).outcome);
+    } else {
+      const { outcome, results } = await ask('BLPOP', ...POPPED_QUEUES, drawTimeout(random));
+      popped.popped((results[0] as Words | null | undefined)?.[1], outcome);
+    }
+  }
+
+  #level(): Level {
+    return this.#random.pick(['quorum', 'strict']);
+  }
+}

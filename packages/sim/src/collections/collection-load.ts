@@ -1,0 +1,167 @@
+/**
+ * The workload on collections in a cluster run, and its checks:
+ *
+ * 1. The transactions on each pair of keys are linearizable. Clients move on to a new pair before its history becomes
+ *    expensive to check. Old pairs stay until the end, so that a late loss is noticed.
+ * 2. The job queues neither lose nor repeat an element.
+ * 3. No reply reports a broken tree, and after healing every copy has valid trees and no unreachable page.
+ */
+import { LATEST_DB, OTHER_DB } from '../cluster/buckets.ts';
+import { QueueLedger } from '../checkers/queue-ledger.ts';
+import type { CallLog } from '../cluster/calls.ts';
+import type { ClusterWorld } from '../cluster/cluster-world.ts';
+import type { ClusterPlan, CollectionsPlan, PacePlan } from '../cluster/plan.ts';
+import type { SimConnection } from '../cluster/sim-connection.ts';
+import type { SimRandom } from '../random.ts';
+import { CollectionClient } from './collection-client.ts';
+import { type CollectionType, wholeReads } from './draw-commands.ts';
+import { describeTransaction, findOrder, type Transaction } from './find-order.ts';
+import type { Words } from './model/keys.ts';
+import { MOVED_QUEUE, pairKeys, POPPED_QUEUES, WORK_IN_PROGRESS } from './key-names.ts';
+import { send, type Sending, type Sent } from './send.ts';
+import { judgeStoredTrees } from './stored-trees.ts';
+
+/** Two keys of one type in one slot. */
+export interface KeyPair {
+  readonly db: number;
+  readonly type: CollectionType;
+  readonly keys: readonly [string, string];
+  readonly history: Transaction[];
+}
+
+const MAX_TRANSACTIONS = 50;
+const MAX_UNKNOWN = 3;
+const LAST_READ_MS = 10_000;
+
+export class CollectionLoad {
+  readonly plan: CollectionsPlan;
+  readonly pace: PacePlan;
+  /** The number of bursts in which the run's other clients send their requests. */
+  readonly bursts: number;
+  readonly world: ClusterWorld;
+  readonly queues: Readonly<Record<'popped' | 'moved', QueueLedger>> = {
+    popped: new QueueLedger(),
+    moved: new QueueLedger(),
+  };
+  /** The number of operations by outcome, and of histories by verdict. */
+  readonly counts: Record<string, number> = {};
+  readonly #log: CallLog;
+  readonly #random: SimRandom;
+  readonly #databases: readonly number[];
+  readonly #pairs: KeyPair[] = [];
+  /** The pairs in use. With only two, clients often contend. */
+  readonly #current: (KeyPair | undefined)[] = [undefined, undefined];
+
+  constructor(
+    { workload, shape }: ClusterPlan,
+    plan: CollectionsPlan,
+    world: ClusterWorld,
+    log: CallLog,
+    random: SimRandom,
+  ) {
+    const { pace, clients } = workload;
+    this.plan = plan;
+    this.pace = pace;
+    this.bursts = pace.burst === 0 ? 0 : Math.ceil((clients[0]?.operations ?? 0) / pace.burst);
+    this.world = world;
+    this.#log = log;
+    this.#random = random;
+    this.#databases = [LATEST_DB, LATEST_DB, shape.otherCopies === undefined ? LATEST_DB : OTHER_DB];
+  }
+
+  async run(): Promise<void> {
+    const names = Array.from({ length: this.plan.clients }, (_, n) => `k${n}`);
+    await Promise.all(names.map((name) => new CollectionClient(name, this, this.#random.fork(name)).run()));
+  }
+
+  pickPair(random: SimRandom): KeyPair {
+    const place = random.below(this.#current.length);
+    const pair = this.#current[place];
+    const unknown = pair?.history.filter(({ results }) => results === undefined).length ?? 0;
+    if (pair !== undefined && pair.history.length < MAX_TRANSACTIONS && unknown < MAX_UNKNOWN) return pair;
+    const type = random.pick(this.plan.types);
+    const fresh: KeyPair = {
+      db: random.pick(this.#databases),
+      type,
+      keys: pairKeys(type, this.#pairs.length),
+      history: [],
+    };
+    this.#pairs.push(fresh);
+    this.#current[place] = fresh;
+    return fresh;
+  }
+
+  /** Sends commands, and notes them in the trace. */
+  async send(client: string, connection: SimConnection, sending: Sending): Promise<Sent> {
+    const invoked = this.#log.now();
+    const sent = await send(connection, sending);
+    const { commands, outcome, code } = sent;
+    const results = outcome === 'applied' ? sent.results : [outcome, code ?? null];
+    const noted = { client: `${client} ${sending.form} ${sending.level}`, commands, results, invoked };
+    const replied = this.#log.now();
+    this.world.trace.note(() => describeTransaction({ ...noted, replied }));
+    this.#count(outcome);
+    return sent;
+  }
+
+  /** Like `send`, and adds to the pair's history. `watched` is a read whose reply must still hold. */
+  async transact(
+    client: string,
+    connection: SimConnection,
+    pair: KeyPair,
+    sending: Sending,
+    watched?: Sent,
+  ): Promise<Sent> {
+    const invoked = this.#log.now();
+    const sent = await this.send(client, connection, sending);
+    const commands = [...(watched?.commands ?? []), ...sent.commands];
+    const results = sent.outcome === 'applied' ? [...(watched?.results ?? []), ...sent.results] : undefined;
+    if (sent.outcome !== 'rejected')
+      pair.history.push({ client, commands, results, invoked, replied: this.#log.now() });
+    return sent;
+  }
+
+  /** Reads every key once more, and checks the queues and the stored trees. The ring must have healed. */
+  async judgeHealed(): Promise<string[]> {
+    const violations: string[] = [];
+    const read = async (db: number, command: Words, pair?: KeyPair): Promise<Words> => {
+      const connection = this.#random.pick(this.world.members).connect();
+      const sending = {
+        db,
+        keys: [],
+        level: 'strict',
+        form: 'alone',
+        commands: [command],
+        timeoutMs: LAST_READ_MS,
+      } as const;
+      const asked =
+        pair === undefined ? this.send('last', connection, sending) : this.transact('last', connection, pair, sending);
+      const { outcome, code = outcome, results } = await this.world.settle(asked);
+      connection.close();
+      if (outcome !== 'applied') violations.push(`after healing: [${command.join(' ')}] fails: ${code}`);
+      return (results[0] ?? []) as Words;
+    };
+    for (const pair of this.#pairs) {
+      for (const command of pair.keys.flatMap((key) => wholeReads(pair.type, key))) await read(pair.db, command, pair);
+    }
+    const list = (key: string): Promise<Words> => read(LATEST_DB, ['LRANGE', key, '0', '-1']);
+    const { popped, moved } = this.queues;
+    const lost = [
+      ...popped.judge([...(await list(POPPED_QUEUES[0])), ...(await list(POPPED_QUEUES[1]))], []),
+      ...moved.judge(await list(MOVED_QUEUE), await list(WORK_IN_PROGRESS)),
+    ];
+    return [...violations, ...lost.map((what) => `job queue: ${what}`), ...(await judgeStoredTrees(this.world))];
+  }
+
+  judgeHistories(): string[] {
+    return this.#pairs.flatMap(({ db, keys, history }) => {
+      const judged = findOrder(history);
+      this.#count(`histories ${judged.verdict}`);
+      return judged.verdict === 'illegal' ? [`key ${db}/${keys[0]}: not linearizable\n${judged.explanation}`] : [];
+    });
+  }
+
+  #count(name: string): void {
+    this.counts[name] = (this.counts[name] ?? 0) + 1;
+  }
+}

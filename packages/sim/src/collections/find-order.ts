@@ -1,0 +1,94 @@
+/**
+ * Decides whether a history of transactions on a few collections is linearizable, by a depth-first search for an order
+ * in which the model gives every observed reply.
+ *
+ * The search is cheap because the workload keeps histories short, with few clients and few unknown outcomes, and
+ * because most replies fix the order. It never visits a state twice, and gives up after `MAX_STATES`.
+ */
+import type { Span } from '../cluster/calls.ts';
+import { runModel } from './model/commands.ts';
+import { Keys, type Result, type Words } from './model/keys.ts';
+
+/** Commands that take effect atomically. */
+export interface Transaction extends Span {
+  readonly client: string;
+  readonly commands: readonly Words[];
+  /** One reply for each command. Undefined if the transaction may take effect at any later time, or never. */
+  readonly results: readonly Result[] | undefined;
+}
+
+export type OrderVerdict =
+  | { readonly verdict: 'legal' | 'undecided' }
+  | { readonly verdict: 'illegal'; readonly explanation: string };
+
+const MAX_STATES = 20_000;
+
+export function findOrder(history: readonly Transaction[]): OrderVerdict {
+  const search = new Search();
+  // Known transactions come first, so that an unknown one is only tried when it is needed.
+  const ordered = history.toSorted(
+    (a, b) => Number(!isKnown(a)) - Number(!isKnown(b)) || a.invoked.sequence - b.invoked.sequence,
+  );
+  if (search.completes(new Keys(), ordered)) return { verdict: 'legal' };
+  return search.isExhausted ? { verdict: 'undecided' } : { verdict: 'illegal', explanation: search.explanation() };
+}
+
+function isKnown({ results }: Transaction): boolean {
+  return results !== undefined;
+}
+
+class Search {
+  readonly #seen = new Set<string>();
+  /** The state in which the fewest known transactions were left. */
+  #furthest = { left: Infinity, keys: new Keys(), next: [] as readonly Transaction[] };
+
+  get isExhausted(): boolean {
+    return this.#seen.size >= MAX_STATES;
+  }
+
+  completes(keys: Keys, left: readonly Transaction[]): boolean {
+    const known = left.filter(isKnown);
+    if (known.length === 0) return true;
+    const state = left.map(({ invoked }) => invoked.sequence).join() + keys.text();
+    if (this.isExhausted || this.#seen.has(state)) return false;
+    this.#seen.add(state);
+    const firstReply = Math.min(...known.map(({ replied }) => replied.sequence));
+    const next = left.filter(({ invoked }) => invoked.sequence < firstReply);
+    if (known.length < this.#furthest.left) this.#furthest = { left: known.length, keys, next };
+    for (const transaction of next) {
+      const after = new Keys(keys);
+      const results = transaction.commands.map((command) => runModel(after, command));
+      if (isKnown(transaction) && JSON.stringify(results) !== JSON.stringify(transaction.results)) continue;
+      const others = left.filter((other) => other !== transaction);
+      if (this.completes(after, others)) return true;
+    }
+    for (const [key, { isVolatile }] of keys.values) {
+      if (!isVolatile) continue;
+      const after = new Keys(keys);
+      after.delete(key);
+      if (this.completes(after, left)) return true;
+    }
+    return false;
+  }
+
+  explanation(): string {
+    const { keys, next } = this.#furthest;
+    const lines = next.map((transaction) => {
+      const after = new Keys(keys);
+      const expected = transaction.commands.map((command) => runModel(after, command));
+      return `${describeTransaction(transaction)}, but the model gives ${JSON.stringify(expected)}`;
+    });
+    return abridged([`the longest order leads to ${keys.text()}, and none of these can follow:`, ...lines].join('\n'));
+  }
+}
+
+export function describeTransaction({ client, commands, results, invoked, replied }: Transaction): string {
+  const asked = commands.map((command) => command.join(' ')).join('; ');
+  const time = `${invoked.atMs.toFixed(1)} to ${replied.atMs.toFixed(1)} ms`;
+  return abridged(`[${client} ${asked} -> ${JSON.stringify(results) ?? 'unknown'}, ${time}]`);
+}
+
+/** Shortens the padding of long elements. */
+function abridged(text: string): string {
+  return text.replaceAll(/_{4,}/g, '_');
+}

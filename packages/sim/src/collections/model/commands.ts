@@ -1,0 +1,273 @@
+/**
+ * A sequential model of the commands that the workload sends, in the forms in which it sends them. It works on plain
+ * arrays, and shares no code with the real commands.
+ */
+import { assert } from '@torc/base/assert';
+import { bounds, byName, type Entry, type Keys, type ModelCommand, ModelError, pairsOf } from './keys.ts';
+import type { Result, StreamData, Words } from './keys.ts';
+
+type Commands = Readonly<Record<string, ModelCommand>>;
+
+const GENERIC: Commands = {
+  DEL: (keys, [key]) => Number(keys.delete(key)),
+  SET(keys, [key, text = '']) {
+    keys.delete(key);
+    keys.set(key, 'string', text);
+    return 'OK';
+  },
+  PEXPIRE({ values }, [key = '']) {
+    const value = values.get(key);
+    if (value !== undefined) values.set(key, { ...value, isVolatile: true });
+    return Number(value !== undefined);
+  },
+  RENAME({ values }, [from = '', to = '']) {
+    const value = values.get(from);
+    if (value === undefined) throw new ModelError('ERR');
+    values.delete(from);
+    values.set(to, value);
+    return 'OK';
+  },
+  COPY({ values }, [from = '', to = '']) {
+    const value = values.get(from);
+    if (value !== undefined) values.set(to, value);
+    return Number(value !== undefined);
+  },
+};
+
+const listAt = (keys: Keys, key: string | undefined): Words => keys.get(key, 'list') ?? [];
+
+function popLeft(keys: Keys, key: string | undefined, count: number): Words {
+  const list = listAt(keys, key);
+  keys.set(key, 'list', list.slice(count));
+  return list.slice(0, count);
+}
+
+function moveLeftToRight(keys: Keys, [from, to]: Words): Result {
+  const [element] = listAt(keys, from);
+  if (element === undefined) return null;
+  keys.set(to, 'list', [...listAt(keys, to), element]);
+  popLeft(keys, from, 1);
+  return element;
+}
+
+function setList(keys: Keys, key: string | undefined, list: Words): number {
+  keys.set(key, 'list', list);
+  return list.length;
+}
+
+const LIST: Commands = {
+  RPUSH: (keys, [key, ...elements]) => setList(keys, key, [...listAt(keys, key), ...elements]),
+  LPUSH: (keys, [key, ...elements]) => setList(keys, key, [...elements.toReversed(), ...listAt(keys, key)]),
+  LPOP: (keys, [key, count]) => (listAt(keys, key).length === 0 ? null : popLeft(keys, key, Number(count))),
+  BLPOP(keys, args) {
+    const key = args.slice(0, -1).find((one) => listAt(keys, one).length > 0);
+    return key === undefined ? null : [key, ...popLeft(keys, key, 1)];
+  },
+  LMOVE: moveLeftToRight,
+  BLMOVE: moveLeftToRight,
+  LSET(keys, [key, index, element = '']) {
+    const list = listAt(keys, key);
+    if (Number(index) >= list.length) throw new ModelError('ERR');
+    setList(keys, key, list.with(Number(index), element));
+    return 'OK';
+  },
+  LTRIM(keys, [key, start, stop]) {
+    const list = listAt(keys, key);
+    setList(keys, key, list.slice(...bounds(list.length, start, stop)));
+    return 'OK';
+  },
+  LINDEX: (keys, [key, index]) => listAt(keys, key).at(Number(index)) ?? null,
+  LRANGE: (keys, [key]) => listAt(keys, key),
+};
+
+function byScore(a: Entry, b: Entry): number {
+  return Number(a[1]) - Number(b[1]) || byName(a, b);
+}
+
+/** Edits a hash or a sorted set as a map, and returns the number of entries that it gained. */
+function edit(
+  keys: Keys,
+  key: string | undefined,
+  type: 'hash' | 'zset',
+  change: (map: Map<string, string>) => void,
+): number {
+  const map = new Map(keys.get(key, type));
+  const before = map.size;
+  change(map);
+  keys.set(key, type, [...map].sort(type === 'hash' ? byName : byScore));
+  return map.size - before;
+}
+
+function putAll(keys: Keys, key: string | undefined, type: 'hash' | 'zset', entries: readonly Entry[]): number {
+  return edit(keys, key, type, (map) => {
+    for (const [name, value] of entries) map.set(name, value);
+  });
+}
+
+function deleteAll(keys: Keys, key: string | undefined, type: 'hash' | 'zset', names: Words): number {
+  return Math.abs(
+    edit(keys, key, type, (map) => {
+      for (const name of names) map.delete(name);
+    }),
+  );
+}
+
+const HASH: Commands = {
+  HSET: (keys, [key, ...words]) => putAll(keys, key, 'hash', pairsOf(words)),
+  HDEL: (keys, [key, ...fields]) => deleteAll(keys, key, 'hash', fields),
+  HINCRBY(keys, [key, field = '', step]) {
+    const sum = Number(new Map(keys.get(key, 'hash')).get(field) ?? 0) + Number(step);
+    putAll(keys, key, 'hash', [[field, String(sum)]]);
+    return sum;
+  },
+  HGET: (keys, [key, field = '']) => new Map(keys.get(key, 'hash')).get(field) ?? null,
+  HGETALL: (keys, [key]) => (keys.get(key, 'hash') ?? []).flat(),
+};
+
+const setAt = (keys: Keys, key: string | undefined): Words => keys.get(key, 'set') ?? [];
+
+/** Returns the change in the number of members. */
+function setMembers(keys: Keys, key: string | undefined, members: Words): number {
+  const before = setAt(keys, key).length;
+  keys.set(key, 'set', [...new Set(members)].sort());
+  return Math.abs(setAt(keys, key).length - before);
+}
+
+const SET: Commands = {
+  SADD: (keys, [key, ...members]) => setMembers(keys, key, [...setAt(keys, key), ...members]),
+  SREM: (keys, [key, ...members]) =>
+    setMembers(
+      keys,
+      key,
+      setAt(keys, key).filter((member) => !members.includes(member)),
+    ),
+  SUNIONSTORE(keys, [to, ...sources]) {
+    const members = sources.flatMap((key) => setAt(keys, key));
+    keys.delete(to);
+    return setMembers(keys, to, members);
+  },
+  SISMEMBER: (keys, [key, member = '']) => Number(setAt(keys, key).includes(member)),
+  SMEMBERS: (keys, [key]) => setAt(keys, key),
+};
+
+const zsetAt = (keys: Keys, key: string | undefined): readonly Entry[] => keys.get(key, 'zset') ?? [];
+
+function removeRanks(keys: Keys, key: string | undefined, from: number, to: number): readonly Entry[] {
+  const entries = zsetAt(keys, key);
+  keys.set(key, 'zset', entries.toSpliced(from, to - from));
+  return entries.slice(from, to);
+}
+
+const SORTED_SET: Commands = {
+  ZADD: (keys, [key, ...words]) =>
+    putAll(
+      keys,
+      key,
+      'zset',
+      pairsOf(words).map(([score, member]) => [member, score]),
+    ),
+  ZREM: (keys, [key, ...members]) => deleteAll(keys, key, 'zset', members),
+  ZPOPMIN: (keys, [key, count]) => removeRanks(keys, key, 0, Number(count)).flat(),
+  BZPOPMIN(keys, args) {
+    const key = args.slice(0, -1).find((one) => zsetAt(keys, one).length > 0);
+    return key === undefined ? null : [key, ...removeRanks(keys, key, 0, 1).flat()];
+  },
+  ZREMRANGEBYRANK: (keys, [key, start, stop]) =>
+    removeRanks(keys, key, ...bounds(zsetAt(keys, key).length, start, stop)).length,
+  ZUNIONSTORE(keys, [to, , ...sources]) {
+    const sums = new Map<string, string>();
+    for (const [member, score] of sources.flatMap((key) => zsetAt(keys, key))) {
+      sums.set(member, String(Number(sums.get(member) ?? 0) + Number(score)));
+    }
+    keys.delete(to);
+    return putAll(keys, to, 'zset', [...sums]);
+  },
+  ZMSCORE(keys, [key, ...members]) {
+    const scores = new Map(zsetAt(keys, key));
+    return members.map((member) => scores.get(member) ?? null);
+  },
+  ZRANK(keys, [key, member]) {
+    const rank = zsetAt(keys, key).findIndex(([name]) => name === member);
+    return rank < 0 ? null : rank;
+  },
+  ZRANGE: (keys, [key]) => zsetAt(keys, key).flat(),
+};
+
+const streamAt = (keys: Keys, key: string | undefined): StreamData =>
+  keys.get(key, 'stream') ?? { entries: [], last: 0 };
+const shownEntry = ([sequence, value]: Entry): Result => [`0-${sequence}`, ['f', value]];
+
+function groupOf({ group }: StreamData): NonNullable<StreamData['group']> {
+  if (group === undefined) throw new ModelError('NOGROUP');
+  return group;
+}
+
+/** All IDs have the time 0, and all entries the single field `f`. */
+const STREAM: Commands = {
+  XADD(keys, [key, , , value = '']) {
+    const stream = streamAt(keys, key);
+    const last = stream.last + 1;
+    keys.set(key, 'stream', { ...stream, last, entries: [...stream.entries, [String(last), value]] });
+    return `0-${last}`;
+  },
+  XTRIM(keys, [key, , length]) {
+    const stream = streamAt(keys, key);
+    const removed = Math.max(0, stream.entries.length - Number(length));
+    if (removed > 0) keys.set(key, 'stream', { ...stream, entries: stream.entries.slice(removed) });
+    return removed;
+  },
+  XGROUP(keys, [, key]) {
+    const stream = streamAt(keys, key);
+    if (stream.group !== undefined) throw new ModelError('BUSYGROUP');
+    keys.set(key, 'stream', { ...stream, group: { delivered: 0, pending: [] } });
+    return 'OK';
+  },
+  XREADGROUP(keys, args) {
+    const key = args.at(-2) as string;
+    const stream = streamAt(keys, key);
+    const { delivered, pending } = groupOf(stream);
+    const taken = stream.entries.filter(([sequence]) => Number(sequence) > delivered).slice(0, Number(args[4]));
+    const numbers = taken.map(([sequence]) => Number(sequence));
+    if (taken.length === 0) return null;
+    keys.set(key, 'stream', {
+      ...stream,
+      group: { delivered: Math.max(...numbers), pending: [...pending, ...numbers] },
+    });
+    return [[key, taken.map(shownEntry)]];
+  },
+  XACK(keys, [key, , ...ids]) {
+    const stream = streamAt(keys, key);
+    const { group } = stream;
+    if (group === undefined) return 0;
+    const pending = group.pending.filter((sequence) => !ids.includes(`0-${sequence}`));
+    keys.set(key, 'stream', { ...stream, group: { ...group, pending } });
+    return group.pending.length - pending.length;
+  },
+  XPENDING: (keys, [key]) => groupOf(streamAt(keys, key)).pending.map((sequence) => `0-${sequence}`),
+  XRANGE: (keys, [key]) => streamAt(keys, key).entries.map(shownEntry),
+};
+
+const COMMANDS: Commands = { ...GENERIC, ...LIST, ...HASH, ...SET, ...SORTED_SET, ...STREAM };
+
+/** Runs a command on `keys`, and returns its reply. */
+export function runModel(keys: Keys, [name = '', ...args]: Words): Result {
+  const command = COMMANDS[name];
+  assert(command !== undefined, `the model has the command ${name}`);
+  try {
+    return command(keys, args);
+  } catch (error) {
+    if (!(error instanceof ModelError)) throw error;
+    return `-${error.message}`;
+  }
+}
+
+/** Removes from a real reply what the model leaves open: the order of hashes and sets, and times. */
+export function normalize([name]: Words, result: Result): Result {
+  if (!Array.isArray(result)) return result;
+  if (name === 'SMEMBERS') return (result as Words).toSorted();
+  if (name === 'HGETALL')
+    return pairsOf(result as Words)
+      .sort(byName)
+      .flat();
+  return name === 'XPENDING' ? (result as readonly Words[]).map(([id]) => id as string) : (result as Result);
+}

@@ -1,0 +1,92 @@
+/** Sends commands on collections alone, in MULTI or from a script, and interprets the replies. */
+import type { Level } from '@torc/base/level';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import type { Outcome } from '../checkers/queue-ledger.ts';
+import { textOf } from '../cluster/buckets.ts';
+import { type Answer, answerOf, isList, type Step } from '../cluster/requests.ts';
+import type { SimConnection } from '../cluster/sim-connection.ts';
+import { normalize } from './model/commands.ts';
+import type { Result, Words } from './model/keys.ts';
+
+export interface Sending {
+  readonly db: number;
+  readonly level: Level;
+  readonly form: 'alone' | 'multi' | 'script';
+  /** The keys that a script declares. */
+  readonly keys: Words;
+  readonly commands: readonly Words[];
+  readonly timeoutMs?: number | undefined;
+}
+
+export interface Sent {
+  readonly outcome: Outcome;
+  /** The commands that ran, and their replies. A fault can fail one command of a transaction, which is left out. */
+  readonly commands: readonly Words[];
+  readonly results: readonly Result[];
+  readonly code: string | undefined;
+}
+
+/** Runs the commands in ARGV, each of which is preceded by its number of words. */
+const RUN_ALL = `local replies, at = {}, 1
+while at <= #ARGV do
+  local last = at + tonumber(ARGV[at])
+  replies[#replies + 1] = redis.pcall(unpack(ARGV, at + 1, last))
+  at = last + 1
+end
+return replies`;
+
+/** The errors that depend on the data, and that the model gives too. */
+const DATA_ERROR = /^(WRONGTYPE|NOGROUP|BUSYGROUP|ERR no such key|ERR index out of range)/;
+/** No fault explains this error: it means that a head and its pages disagree. */
+const BROKEN = /^DAMAGED.*collection/;
+
+/** The connection reports an invalid reply as a violation, and the outcome is then unknown. */
+export async function send(connection: SimConnection, sending: Sending): Promise<Sent> {
+  const { form, commands, timeoutMs } = sending;
+  const ran: Words[] = [];
+  const results: Result[] = [];
+  const parseOne = (command: Words, reply: Reply): Answer | undefined => {
+    if (reply instanceof ErrorReply && !DATA_ERROR.test(reply.text)) return failureOf(reply);
+    ran.push(command);
+    results.push(normalize(command, resultOf(reply)));
+    return { outcome: 'applied', values: [] };
+  };
+  const parse = (reply: Reply): Answer | undefined => {
+    if (form === 'alone') return parseOne(commands[0] as Words, reply);
+    if (reply instanceof ErrorReply) return failureOf(reply);
+    if (reply === null && form === 'multi') return { outcome: 'rejected', values: [], code: 'aborted' };
+    if (!isList(reply) || reply.length !== commands.length) return undefined;
+    const answers = reply.map((item, at) => parseOne(commands[at] as Words, item));
+    if (answers.includes(undefined)) return undefined;
+    return answers.find((answer) => answer?.outcome === 'unknown') ?? { outcome: 'applied', values: [] };
+  };
+  const { outcome, code } = (await connection.send(sending, stepsOf(sending, parse), timeoutMs)).at(-1) as Answer;
+  if (outcome === 'applied') return { outcome, commands: ran, results, code };
+  return { outcome: outcome === 'silent' ? 'unknown' : outcome, commands, results: [], code };
+}
+
+function stepsOf({ form, keys, commands }: Sending, parse: Step['parse']): Step[] {
+  const last = (args: Words): Step => ({ args, parse, takesErrors: true });
+  if (form === 'alone') return [last(commands[0] as Words)];
+  if (form === 'script') {
+    const words = commands.flatMap((command) => [String(command.length), ...command]);
+    return [last(['EVAL', RUN_ALL, String(keys.length), ...keys, ...words])];
+  }
+  const status = (args: Words, text: string): Step => ({
+    args,
+    parse: (reply) => (reply === text ? { outcome: 'applied', values: [] } : undefined),
+  });
+  return [status(['MULTI'], 'OK'), ...commands.map((args) => status(args, 'QUEUED')), last(['EXEC'])];
+}
+
+function failureOf(reply: ErrorReply): Answer | undefined {
+  // A client that waits in XREADGROUP gets this error when the stream is deleted.
+  if (reply.code === 'UNBLOCKED') return { outcome: 'rejected', values: [], code: reply.code };
+  return BROKEN.test(reply.text) ? undefined : answerOf({ parse: () => undefined }, reply);
+}
+
+function resultOf(reply: Reply): Result {
+  if (reply instanceof Uint8Array) return textOf(reply);
+  if (reply instanceof ErrorReply) return `-${reply.code}`;
+  return isList(reply) ? reply.map(resultOf) : (reply as Result);
+}
