@@ -6,6 +6,7 @@ import type { Verdict } from './judge.ts';
 import { type Fault, isViolation, type Violation } from './key-history.ts';
 import type { NemesisLoad } from './load.ts';
 import type { OrderedLoad } from './ordered-load.ts';
+import type { QueueLoad } from './queue-load.ts';
 import type { Disorder } from './slot-history.ts';
 
 const MAX_LISTED = 20;
@@ -58,6 +59,8 @@ export interface NemesisReport {
     readonly histories: number;
     readonly disorders: readonly string[];
   };
+  /** Results of the job queues. `violations` describes the jobs that were lost or delivered twice. */
+  readonly jobs: QueueLoad['totals'] & { readonly violations: readonly string[] };
   readonly violations: readonly Violation[];
   /** Descriptions of unexpected replies, which none of the injected faults can explain. */
   readonly complaints: readonly string[];
@@ -79,6 +82,7 @@ export interface Ending {
   unswept?: number;
   verdict?: Verdict;
   disorders: readonly Disorder[];
+  queueViolations: readonly string[];
 }
 
 export interface Outcome extends Ending {
@@ -88,6 +92,7 @@ export interface Outcome extends Ending {
   readonly ring: NemesisRing;
   readonly load: NemesisLoad;
   readonly ordered: OrderedLoad;
+  readonly queues: QueueLoad;
   readonly trouble: Trouble;
 }
 
@@ -98,7 +103,7 @@ export function nemesisReport(outcome: Outcome): NemesisReport {
   const violations = load.violations.filter(isViolation);
   const crashes = ring.machines.flatMap((machine) => machine.crashes);
   const [strict, quorum] = [load.count('write strict answered'), load.count('write quorum answered')];
-  const wrongs = [violations, load.complaints, disorders, crashes, failures];
+  const wrongs = [violations, load.complaints, disorders, outcome.queueViolations, crashes, failures];
   return {
     seed: outcome.seed,
     nodes: ring.machines.length,
@@ -124,6 +129,7 @@ export function nemesisReport(outcome: Outcome): NemesisReport {
       histories: ordered.histories.length,
       disorders: disorders.map(({ text }) => text),
     },
+    jobs: { ...outcome.queues.totals, violations: outcome.queueViolations },
     violations,
     complaints: load.complaints,
     crashes,
@@ -145,6 +151,7 @@ export function reportLines(report: NemesisReport): string[] {
     report.violations.map(({ fault, key, text }) => `${fault}: ${key}: ${text}`),
     report.complaints.map((text) => `wrong answer: ${text}`),
     report.ordered.disorders,
+    report.jobs.violations,
   ];
   return [
     ...rows.map(([name, value]) => `${name.padEnd(width)}  ${value}`),
@@ -156,7 +163,7 @@ export function reportLines(report: NemesisReport): string[] {
 type Row = readonly [string, string | number];
 
 function rowsOf(report: NemesisReport): Row[] {
-  const { findings, acknowledged, reads, ordered } = report;
+  const { findings, acknowledged, reads, ordered, jobs } = report;
   const calls = Object.entries(ordered.answered).map(([name, count]) => `${count} ${name}`);
   const plain = `${acknowledged.strict} at strict, ${acknowledged.quorum} at quorum (${acknowledged.hints} said to be hints)`;
   return [
@@ -171,6 +178,7 @@ function rowsOf(report: NemesisReport): Row[] {
     ['plain writes', `${plain}; ${report.unknown} unknown, ${report.rejected} rejected`],
     ['plain reads', `${reads.strict} at strict, ${reads.quorum} at quorum`],
     ['ordered calls', `${calls.join(', ')}; ${ordered.unknown} unknown`],
+    ['jobs', `${jobs.pushed} pushed and ${jobs.taken} taken in ${jobs.queues} queues; ${jobs.unknown} calls unknown`],
     ['slowest answer', `${report.slowestMs} ms`],
     ['torc converge --wait', commandText(report.converge)],
     ['torc verify', commandText(report.verify)],
@@ -182,6 +190,7 @@ function rowsOf(report: NemesisReport): Row[] {
     ['forged', findings.forged],
     ['counted twice', findings.countedTwice],
     ['not linearizable', `${ordered.disorders.length} of ${ordered.histories} histories`],
+    ['violations in queues', jobs.violations.length],
     ['crashes', report.crashes.length],
     ['allowed', `${findings.behind} behind at quorum, ${findings.reordered} reordered by stamps`],
     ['verdict', report.isSound ? 'sound' : 'VIOLATED'],

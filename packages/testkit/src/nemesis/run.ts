@@ -1,7 +1,7 @@
 /**
  * The nemesis test: runs a ring of real processes under load while injecting faults. Then all faults are healed, `torc
  * converge --wait` and `torc verify` run, and every key is checked (`key-history.ts`, `counter-history.ts`,
- * `slot-history.ts`).
+ * `slot-history.ts`, `job-queue.ts`).
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,6 +18,7 @@ import { isViolation } from './key-history.ts';
 import { NemesisLoad, SIBLINGS_DB } from './load.ts';
 import { leaderMix, strictMix } from './mixes.ts';
 import { judgeHistories, OrderedLoad } from './ordered-load.ts';
+import { QueueLoad } from './queue-load.ts';
 import { type Ending, nemesisReport, type NemesisReport } from './report.ts';
 
 /**
@@ -53,6 +54,7 @@ interface Cast {
   readonly random: SimRandom;
   readonly load: NemesisLoad;
   readonly ordered: OrderedLoad;
+  readonly queues: QueueLoad;
   readonly trouble: Trouble;
 }
 
@@ -81,7 +83,7 @@ export async function runNemesis(options: NemesisOptions): Promise<NemesisReport
     options.progress?.(`${nodes} nodes run in ${ring.folder}`);
     const load = new NemesisLoad({ ports: ring.ports, random: random.fork('load'), clients, thinkMs, reordersHints });
     const trouble = new Trouble(ring, random.fork('trouble'), { faults, longestMs });
-    const cast = { ring, random, load, trouble, ordered: new OrderedLoad() };
+    const cast = { ring, random, load, trouble, ordered: new OrderedLoad(), queues: new QueueLoad() };
     const loadMs = await torment(cast, options);
     const ending = await judge(cast, options);
     const report = nemesisReport({ seed, impossible, loadMs, ...cast, ...ending });
@@ -101,7 +103,8 @@ function impossibleOf(faults: readonly FaultName[]): Partial<Record<FaultName, s
 }
 
 /** Runs the client workloads while injecting faults. Returns the elapsed time in ms. */
-async function torment({ ring, random, load, ordered, trouble }: Cast, options: NemesisOptions): Promise<number> {
+async function torment(cast: Cast, options: NemesisOptions): Promise<number> {
+  const { ring, random, load, ordered, queues, trouble } = cast;
   const { seconds, clients, thinkMs, signal, progress } = options;
   const beganMs = performance.now();
   const callers = Array.from({ length: clients }, (_, n) => {
@@ -109,6 +112,10 @@ async function torment({ ring, random, load, ordered, trouble }: Cast, options: 
     ordered.add(caller, caller.isStrict ? strictMix : leaderMix, random.fork(`calls ${n}`), thinkMs);
     return caller;
   });
+  for (let n = 0; n < clients / 2; n += 1) {
+    const worker = new NemesisClient(ring.ports, random.fork(`worker ports ${n}`), n % 2 === 0);
+    queues.add(worker, random.fork(`jobs ${n}`), thinkMs);
+  }
   load.begin();
   trouble.begin();
   const { troubles = 0, writes = 0 } = options.least ?? {};
@@ -125,7 +132,7 @@ async function torment({ ring, random, load, ordered, trouble }: Cast, options: 
     if (signal?.aborted === true || trouble.failures.length > 0) break;
   }
   await trouble.finish();
-  await Promise.all([load.finish(), ordered.finish()]);
+  await Promise.all([load.finish(), ordered.finish(), queues.finish()]);
   for (const caller of callers) caller.close();
   return performance.now() - beganMs;
 }
@@ -133,8 +140,9 @@ async function torment({ ring, random, load, ordered, trouble }: Cast, options: 
 /**
  * Runs the final checks. It stops at the first step that fails, because later steps would report spurious violations.
  */
-async function judge({ ring, random, load, ordered, trouble }: Cast, { progress }: NemesisOptions): Promise<Ending> {
-  const ending: Ending = { failures: [...trouble.failures], disorders: [] };
+async function judge(cast: Cast, { progress }: NemesisOptions): Promise<Ending> {
+  const { ring, random, load, ordered, queues, trouble } = cast;
+  const ending: Ending = { failures: [...trouble.failures], disorders: [], queueViolations: [] };
   if (ending.failures.length > 0) return ending;
   progress?.('torc converge --wait');
   ending.converge = await ring.converge();
@@ -151,6 +159,7 @@ async function judge({ ring, random, load, ordered, trouble }: Cast, { progress 
   try {
     ending.verdict = await judgeKeys(ring.ports, load);
     ending.disorders = await judgeHistories(ordered.histories, ...readers);
+    ending.queueViolations = await queues.judge(readers[0] as NemesisClient);
   } catch (error) {
     ending.failures.push(`the last reads failed: ${String(error)}`);
   }
