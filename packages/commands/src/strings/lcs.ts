@@ -25,11 +25,11 @@ export const lcs: Row = {
   acrossSlots: 'values',
   run(call): void {
     const { reply } = call;
-    const asked = parse(call);
-    if (typeof asked === 'string') return reply.error(asked);
     if (call.reads === undefined && [1, 2].some((arg) => readKey(call, arg) && call.view.type !== STRING)) {
       return reply.error('ERR The specified keys must contain string values');
     }
+    const asked = parse(call);
+    if (typeof asked === 'string') return reply.error(asked);
     const a = lookUpValue(call, 1) ?? new Uint8Array(0);
     const b = lookUpValue(call, 2) ?? new Uint8Array(0);
     if (lcsCells(a, b) > MAX_LCS_CELLS) {
