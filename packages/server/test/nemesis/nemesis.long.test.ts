@@ -36,6 +36,7 @@ test('five processes that are killed and stopped under load keep what they ackno
   for (const name of ['INCR', 'SET NX', 'APPEND', 'GETDEL', 'MULTI']) {
     assert.ok((report.ordered.answered[name] ?? 0) >= 10, `hardly any ${name} was answered\n${lines}`);
   }
+  assert.ok(report.jobs.taken >= 20, `only ${report.jobs.taken} jobs were taken`);
   assert.ok(report.expiry.written >= 20, `only ${report.expiry.written} values with an expiry were written`);
   assert.ok(report.versions >= 3, `only ${report.versions} versions under contexts were judged`);
 });

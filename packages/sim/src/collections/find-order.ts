@@ -23,8 +23,8 @@ export type OrderVerdict =
 
 const MAX_STATES = 20_000;
 
-export function findOrder(history: readonly Transaction[]): OrderVerdict {
-  const search = new Search();
+export function findOrder(history: readonly Transaction[], maxStates: number = MAX_STATES): OrderVerdict {
+  const search = new Search(maxStates);
   // Known transactions come first, so that an unknown one is only tried when it is needed.
   const ordered = history.toSorted(
     (a, b) => Number(!isKnown(a)) - Number(!isKnown(b)) || a.invoked.sequence - b.invoked.sequence,
@@ -38,12 +38,17 @@ function isKnown({ results }: Transaction): boolean {
 }
 
 class Search {
+  readonly #maxStates: number;
   readonly #seen = new Set<string>();
   /** The state in which the fewest known transactions were left. */
   #furthest = { left: Infinity, keys: new Keys(), next: [] as readonly Transaction[] };
 
+  constructor(maxStates: number) {
+    this.#maxStates = maxStates;
+  }
+
   get isExhausted(): boolean {
-    return this.#seen.size >= MAX_STATES;
+    return this.#seen.size >= this.#maxStates;
   }
 
   completes(keys: Keys, left: readonly Transaction[]): boolean {

@@ -1,0 +1,47 @@
+/** A short cluster run in which three nodes serve only collections of one type, with tiny pages. */
+import type { PlantedBug } from '@torc/base/ports/probe';
+import { ClusterRun } from '../cluster/cluster-run.ts';
+import type { Fault, FaultKind } from '../cluster/fault-plan.ts';
+import type { ClusterPlan } from '../cluster/plan.ts';
+import type { CollectionType } from '../collections/draw-commands.ts';
+import { SimRandom } from '../random.ts';
+
+const OPERATIONS = 30;
+const PAUSE_MS = 6;
+
+export interface ContendedOptions {
+  readonly seed: number;
+  readonly planted: readonly PlantedBug[];
+  readonly type: CollectionType;
+  readonly faults: readonly FaultKind[];
+}
+
+export async function runContendedCollections({
+  seed,
+  planted,
+  type,
+  faults,
+}: ContendedOptions): Promise<readonly string[]> {
+  const random = new SimRandom(seed).fork('contended collections');
+  const faultOf = (kind: FaultKind, at: number): Fault => {
+    const atMs = 100 + random.below(OPERATIONS * PAUSE_MS);
+    return { kind, atMs, lastsMs: 300, node: at % 3, side: [], loss: 'dropped', ms: 0 };
+  };
+  const plan: ClusterPlan = {
+    format: 1,
+    seed,
+    shape: {
+      members: [1, 2, 3].map((n) => ({ id: `n${n}`, host: `h${n}`, rack: `r${n}`, dc: 'd1' })),
+      partitionBits: 1,
+      copies: [{ dc: 'd1', copies: 3 }],
+    },
+    workload: {
+      keys: 1,
+      pace: { pauseMs: PAUSE_MS, burst: 0, everyMs: 0 },
+      clients: [],
+      collections: { clients: 3, operations: OPERATIONS, types: [type], hasQueues: false, hasTinyPages: true },
+    },
+    faults: faults.map(faultOf).sort((a, b) => a.atMs - b.atMs),
+  };
+  return (await new ClusterRun({ plan, planted }).run()).violations;
+}

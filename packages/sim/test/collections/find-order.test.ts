@@ -1,0 +1,45 @@
+/** Tests the linearizability check for collections on small histories. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { findOrder, type Transaction } from '../../src/collections/find-order.ts';
+import type { Result } from '../../src/collections/model/keys.ts';
+
+/** Without a result, the outcome is unknown. */
+function call(from: number, to: number, command: string, ...results: Result[]): Transaction {
+  const invoked = { atMs: from, sequence: from };
+  const replied = { atMs: to, sequence: to };
+  return {
+    client: 'c',
+    commands: [command.split(' ')],
+    results: results.length > 0 ? results : undefined,
+    invoked,
+    replied,
+  };
+}
+
+const verdictOf = (...history: Transaction[]): string => findOrder(history).verdict;
+
+test('concurrent commands may take effect in either order, and others only in the order of time', () => {
+  assert.equal(verdictOf(call(1, 4, 'RPUSH k a', 2), call(2, 3, 'RPUSH k b', 1)), 'legal');
+  assert.equal(verdictOf(call(1, 2, 'RPUSH k a', 2), call(3, 4, 'RPUSH k b', 1)), 'illegal');
+});
+
+test('a command of unknown outcome takes effect at most once, at any time after it was sent', () => {
+  const push = call(3, 4, 'RPUSH k a');
+  assert.equal(verdictOf(push, call(5, 6, 'LRANGE k', [])), 'legal');
+  assert.equal(verdictOf(push, call(5, 6, 'LRANGE k', []), call(7, 8, 'LRANGE k', ['a'])), 'legal');
+  assert.equal(verdictOf(push, call(5, 6, 'LRANGE k', ['a', 'a'])), 'illegal');
+  assert.equal(verdictOf(call(1, 2, 'LRANGE k', ['a']), push), 'illegal');
+});
+
+test('only a key with an expiry may vanish, and it does not return', () => {
+  const [add, expire, gone] = [call(1, 2, 'SADD k a', 1), call(3, 4, 'PEXPIRE k 9', 1), call(5, 6, 'SMEMBERS k', [])];
+  assert.equal(verdictOf(add, gone), 'illegal');
+  assert.equal(verdictOf(add, expire, gone), 'legal');
+  assert.equal(verdictOf(add, expire, gone, call(7, 8, 'SMEMBERS k', ['a'])), 'illegal');
+});
+
+test('the search gives up on a history with too many orders', () => {
+  const pushes = Array.from({ length: 12 }, (_, n) => call(n, 20 + n, `RPUSH k e${n}`));
+  assert.equal(findOrder([...pushes, call(40, 41, 'LRANGE k', ['never pushed'])], 100).verdict, 'undecided');
+});
