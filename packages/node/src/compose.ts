@@ -9,7 +9,7 @@ import type { NodeListener, NodeParts } from './node-parts.ts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from './options.ts';
 import { assert } from '@torc/base/assert';
 import { DiskError, Refusal } from '@torc/base/errors';
-import { DEFAULT_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
+import { DEFAULT_TREE_SIZES, type TreeSizes } from '@torc/collections/pages/tree-sizes';
 import { FIRST_PAGE_BUCKET } from '@torc/storage/key';
 import type { ForgetRule } from '@torc/storage/compaction/forget-rule';
 import { isCheckpoint } from '@torc/storage/care/checkpoint';
@@ -39,6 +39,7 @@ import { Broker } from './pubsub/broker.ts';
 import { ExpiryClock, saveExpiryTime } from './time/expiry-clock.ts';
 import { sleep } from './time/sleep.ts';
 import { RecordStore, type RecordStoreParts } from './store/record-store.ts';
+import { plantedWriteSetBug } from './store/write-set-bugs.ts';
 import { StampSource, type CeilingStore } from './time/stamp-source.ts';
 import { type ClusterFiles, openClusterFiles } from './membership/cluster-files.ts';
 import { joinRing, type Member, type Membership } from './member.ts';
@@ -186,7 +187,8 @@ export async function composeParts(
   // interval instead of extending one from an earlier boot. Some writes of earlier boots may have been lost, and an
   // extended interval would claim to include them.
   const lineageFloor = keepFloor ? 0 : stamps.last + 1;
-  const { limits, buckets, treeSizes = DEFAULT_TREE_SIZES } = options;
+  const { limits, buckets } = options;
+  const treeSizes = treeSizesOf(ports, options);
   const random = ports.random.fork('collections');
   const recordStore = new RecordStore(
     { engine, stamps, clock, limits, buckets, treeSizes, random, ...recordBugs(ports) },
@@ -215,8 +217,17 @@ function blockingParts(
   return { waiters, waits: new Waits({ clock, probe, actor, waiters }) };
 }
 
-function recordBugs({ probe }: NodePorts): Pick<RecordStoreParts, 'dropsSiblings' | 'reusesIds' | 'keepsType'> {
-  return { dropsSiblings: probe.planted('merge-drops-a-sibling'), keepsType: probe.planted('string-keeps-collection-type'), reusesIds: probe.planted('collection-id-reused') };
+function treeSizesOf({ probe }: NodePorts, { treeSizes = DEFAULT_TREE_SIZES }: NodeOptions): TreeSizes {
+  return probe.planted('detached-member-found-in-index') ? { ...treeSizes, trustsIndex: true } : treeSizes;
+}
+
+function recordBugs({ probe }: NodePorts): Pick<RecordStoreParts, 'dropsSiblings' | 'reusesIds' | 'keepsType' | 'writeSetBug'> {
+  return {
+    dropsSiblings: probe.planted('merge-drops-a-sibling'),
+    reusesIds: probe.planted('collection-id-reused'),
+    keepsType: probe.planted('string-keeps-collection-type'),
+    writeSetBug: plantedWriteSetBug(probe),
+  };
 }
 
 function stampSource({ clock, probe }: NodePorts, engine: Engine, expiryClock: ExpiryClock): StampSource {

@@ -9,6 +9,8 @@ export interface TreeSizes {
   readonly inlineBytes: number;
   /** A range of more entries is detached instead of being removed entry by entry. */
   readonly directRemovals: number;
+  /** Injects a bug: a sorted set believes its index even while members are detached. */
+  readonly trustsIndex?: boolean;
 }
 
 export const DEFAULT_TREE_SIZES: TreeSizes = {

@@ -198,7 +198,7 @@ export class SortedSet {
     this.#isInIndex = index.find(member);
     if (!this.#isInIndex) return undefined;
     const score = readScore(index.value());
-    if (index.count === this.count) return score;
+    if (index.count === this.count || this.collection.head.store.sizes.trustsIndex === true) return score;
     this.#isAtMember = this.cursor.find(orderKey(score, member));
     return this.#isAtMember ? score : undefined;
   }

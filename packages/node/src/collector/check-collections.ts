@@ -135,7 +135,9 @@ class Check implements PageReader {
 
 function copyOfValue({ recordBytes, recordStart }: Cursor): ByteRange {
   const valueAt = winnerValueAt(recordBytes, recordStart);
-  return ByteRange.of(new Uint8Array(recordBytes.subarray(valueAt, valueAt + winnerValueBytes(recordBytes, recordStart))));
+  return ByteRange.of(
+    new Uint8Array(recordBytes.subarray(valueAt, valueAt + winnerValueBytes(recordBytes, recordStart))),
+  );
 }
 
 function nameOf(db: number, { position, actor, stamp }: CollectionId): string {

@@ -67,6 +67,7 @@ import type { StampSource } from '../time/stamp-source.ts';
 import { type NextVersion, type ReadView, ValueCopier } from './views.ts';
 import { Scratch, WriteSet, type WriteTotals } from './write-set.ts';
 import type { Bucket } from '../bucket.ts';
+import type { WriteSetBug } from './write-set-bugs.ts';
 
 export interface RecordStoreIdentity {
   readonly actor: number;
@@ -94,6 +95,7 @@ export interface RecordStoreParts {
   readonly reusesIds?: boolean;
   /** Injects another bug: a string that replaces a collection keeps its type. */
   readonly keepsType?: boolean;
+  readonly writeSetBug?: WriteSetBug | undefined;
 }
 
 /**
@@ -126,6 +128,7 @@ export class RecordStore {
   readonly stampAliases: StampAliases = new StampAliases();
   readonly #patcher: Patcher;
   readonly treeSizes: TreeSizes;
+  readonly writeSetBug: WriteSetBug | undefined;
   readonly #random: Random;
   readonly mayBeStale = false;
   /**
@@ -153,6 +156,7 @@ export class RecordStore {
     this.#patcher = new Patcher(parts.engine, this.running);
     this.pages = new StoredPages(parts.engine, this.running, this.#patcher, identity.actor);
     this.treeSizes = parts.treeSizes;
+    this.writeSetBug = parts.writeSetBug;
     this.#random = parts.random;
     this.#stamps = parts.stamps;
     this.#clock = parts.clock;

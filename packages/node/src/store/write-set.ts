@@ -330,6 +330,7 @@ export class WriteSet implements PageReader, PageEditor {
 
   /** Drops the writes after a savepoint. */
   truncate(size: number): void {
+    if (size === 0 && this.#store.writeSetBug === 'dropped-write-set-leaves-write') this.apply();
     const writes = this.#writes;
     const kept = writes.findLastIndex(({ savepoint }) => savepoint < size) + 1;
     for (const { collision, hash, previous } of writes.splice(kept).reverse()) {
@@ -369,6 +370,7 @@ export class WriteSet implements PageReader, PageEditor {
       // The heads get later timestamps than their pages, so the next change of a page gets a later one, too.
       const pageStamp = pages === undefined ? 0 : store.nextStamp(totals);
       for (const page of pages ?? NO_PAGES) if (!page.isReplaced) store.pages.write(page, pageStamp);
+      if (store.writeSetBug !== undefined && pages !== undefined) this.#mishandleHeads();
       for (const write of this.#writes) {
         if (write.isReplaced) this.#queueIfHead(write);
         else if (write.record !== undefined) store.put(this.#keyOf(write), write.record);
@@ -379,6 +381,14 @@ export class WriteSet implements PageReader, PageEditor {
     this.#latest = undefined;
     this.#pages = undefined;
     this.#journal.clear();
+  }
+
+  /** Injects the planted bugs that separate heads from their pages. */
+  #mishandleHeads(): void {
+    const { pages, writeSetBug } = this.#store;
+    if (writeSetBug === 'head-and-pages-in-two-entries') pages.commitNow();
+    if (writeSetBug !== 'page-changes-without-head') return;
+    for (const write of this.#writes) if (write.draft?.spliceBytes === 0) write.isReplaced = true;
   }
 
   /** Whether there are buffered pages, all with accepted ids, and no existing collection has been edited. */

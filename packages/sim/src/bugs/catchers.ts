@@ -22,6 +22,7 @@ import { FLUSHING_WEIGHTS, HARSH_TABLE_WEIGHTS, HARSH_WEIGHTS, type Weights } fr
 import { runBlockingRing } from './blocking-ring.ts';
 import { runChangingLayout } from './changing-layout.ts';
 import { runCollectingRing } from './collecting-ring.ts';
+import { type ContendedOptions, runContendedCollections } from './contended-collections.ts';
 import { runCrashedRing } from './crashed-ring.ts';
 import { runDoublingRing } from './doubling-ring.ts';
 import { runFilledReplica } from './filled-replica.ts';
@@ -270,6 +271,14 @@ const resurrectionRun: Catcher = {
   run: (seed, planted) => new ResurrectionRun(seed, RETURNS[seed % RETURNS.length] ?? RETURNS[0], planted).run(),
 };
 
+function contended(type: ContendedOptions['type'], ...faults: ContendedOptions['faults']): Catcher {
+  return {
+    name: 'collections: linearizable, with valid trees',
+    cost: 5,
+    run: (seed, planted) => runContendedCollections({ seed, planted, type, faults }),
+  };
+}
+
 const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'ack-before-sync': nodeRun,
   'sync-result-ignored': nodeRun,
@@ -371,6 +380,10 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'message-leaves-before-commit': publishingRun,
   'event-leaves-before-commit': publishingRun,
   'build-sets-head-early': copyingRun,
+  'page-changes-without-head': contended('hash'),
+  'head-and-pages-in-two-entries': contended('list', 'crash-inside', 'crash-inside', 'crash-inside'),
+  'dropped-write-set-leaves-write': contended('list'),
+  'detached-member-found-in-index': contended('zset'),
   'script-runs-twice-after-failover': scriptingRun,
   'killed-script-leaves-writes': scriptingRun,
   'patch-ignores-base': patchingRun('a follower differs'),

@@ -149,6 +149,11 @@ export class StoredPages {
     this.#publish(ref, key, storedBytes < 0 ? ADDS_VALUE : SAME_VALUES);
   }
 
+  /** Syncs the pages that have been stored so far. Only a planted bug does this. */
+  commitNow(): void {
+    this.#engine.commitNow();
+  }
+
   #publish(ref: number, key: EngineKey, change: number): void {
     const engine = this.#engine;
     if (this.#running.isOn) this.#running.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
