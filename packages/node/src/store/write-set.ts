@@ -388,7 +388,11 @@ export class WriteSet implements PageReader, PageEditor {
     const { pages, writeSetBug } = this.#store;
     if (writeSetBug === 'head-and-pages-in-two-entries') pages.commitNow();
     if (writeSetBug !== 'page-changes-without-head') return;
-    for (const write of this.#writes) if (write.draft?.spliceBytes === 0) write.isReplaced = true;
+    for (const write of this.#writes) {
+      if (write.draft === undefined) continue;
+      const [{ bytes, start, end }, { base }] = [write.draft.content(), write.draft];
+      write.isReplaced ||= equalBytes(bytes, start, end, base.bytes, base.start, base.end);
+    }
   }
 
   /** Whether there are buffered pages, all with accepted ids, and no existing collection has been edited. */

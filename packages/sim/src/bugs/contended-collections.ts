@@ -39,7 +39,14 @@ export async function runContendedCollections({
       keys: 1,
       pace: { pauseMs: PAUSE_MS, burst: 0, everyMs: 0 },
       clients: [],
-      collections: { clients: 3, operations: OPERATIONS, types: [type], hasQueues: false, hasTinyPages: true },
+      collections: {
+        clients: 3,
+        operations: OPERATIONS,
+        types: [type],
+        hasQueues: false,
+        hasTinyPages: true,
+        engineScale: 1,
+      },
     },
     faults: faults.map(faultOf).sort((a, b) => a.atMs - b.atMs),
   };

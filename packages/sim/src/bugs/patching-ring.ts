@@ -100,7 +100,8 @@ class PatchingRun {
     await world.pass(200);
     const putter = new RecordPutter(this.#follower.running.node.engine);
     this.#follower.running.node.engine.withLoaded(() => {
-      for (const { key, record } of pages) putter.put(new EngineKey().aimAt(key, 0, key.length), record, 0, record.length);
+      for (const { key, record } of pages)
+        putter.put(new EngineKey().aimAt(key, 0, key.length), record, 0, record.length);
     });
     await this.#setFields(FIELDS / 2, FIELDS / 2);
   }
@@ -156,7 +157,8 @@ class PatchingRun {
     const field = (): string => `field ${random.below(FIELDS)}`;
     const steps = [
       () => this.#ask(this.#leader, ['HSET', HASH, field(), this.#nextValue().slice(0, 20 + random.below(80))]),
-      () => this.#ask(random.pick(world.members), random.chance(0.6) ? ['RPUSH', LIST, this.#nextValue()] : ['LPOP', LIST]),
+      () =>
+        this.#ask(random.pick(world.members), random.chance(0.6) ? ['RPUSH', LIST, this.#nextValue()] : ['LPOP', LIST]),
       () => this.#ask(this.#follower, ['TORC.LEVEL', 'READ', 'one'], ['HGET', HASH, field()]),
     ];
     const clients = steps.map(async (step) => {
@@ -206,8 +208,10 @@ class PatchingRun {
   #compareReplicas(): void {
     const { violations, world } = this.#ring;
     const copies = world.members.map((member) =>
-      [...recordsOf(member, 0), ...recordsOf(member, pageBucketOf(0))]
-        .map(({ key, record }) => `${printableText(key, 0, key.length)} at stamp ${winnerStamp(record, 0)}, sum ${crc32c(record, 0, record.length)}`),
+      [...recordsOf(member, 0), ...recordsOf(member, pageBucketOf(0))].map(
+        ({ key, record }) =>
+          `${printableText(key, 0, key.length)} at stamp ${winnerStamp(record, 0)}, sum ${crc32c(record, 0, record.length)}`,
+      ),
     );
     for (const [at, copy] of copies.entries()) {
       const odd = copy.find((record) => copies.some((other) => !other.includes(record)));

@@ -85,6 +85,7 @@ export class ClusterRun {
       skewMs: 1000,
       roomyShare: 0.7,
       hasSlack: true,
+      engineScale: collections?.engineScale ?? 1,
       hasTinyPages: collections?.hasTinyPages,
       lingersMs: 300,
       settings: plan.shape.isCruel === true ? CRUEL_NETWORK : CALM_NETWORK,

@@ -43,6 +43,8 @@ const ROOMY = {
   tableBytes: 16_384,
 };
 
+const SCALED_SIZES = ['segmentBytes', 'memoryBytes', 'memtableBytes', 'logBytes', 'tableBytes'] as const;
+
 export interface ClusterWorldOptions {
   readonly random: SimRandom;
   readonly probe: SimProbe;
@@ -58,6 +60,8 @@ export interface ClusterWorldOptions {
   readonly roomyShare?: number;
   /** Whether collections have tiny pages, so that a few dozen elements make a deep tree. */
   readonly hasTinyPages?: boolean | undefined;
+  /** Multiplies the sizes of memtables, logs and tables, for a workload that writes more bytes. Default: 1. */
+  readonly engineScale?: number;
   readonly settings?: NetworkSettings;
   readonly hintPolicy?: Partial<HintPolicy>;
   readonly spareAfterMs?: number | undefined;
@@ -219,6 +223,7 @@ export class ClusterWorld {
     // larger memtables and tables. Member 1 always keeps the tiny sizes.
     const sizes = place.actor > 1 && random.fork('sizes').chance(this.#options.roomyShare ?? 0) ? ROOMY : {};
     const engine = { ...drawEngineOptions(random.fork('engine')), ...sizes, scrubBytesPerSecond: 0 };
+    for (const size of SCALED_SIZES) engine[size] *= this.#options.engineScale ?? 1;
     const treeSizes = this.#options.hasTinyPages === true ? TINY_TREE_SIZES : DEFAULT_TREE_SIZES;
     return new SimMember({
       ...place,

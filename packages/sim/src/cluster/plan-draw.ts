@@ -110,7 +110,9 @@ function drawCollections(random: SimRandom, each: number, isWanted?: boolean): {
   if (!(isWanted ?? random.fork('wanted').chance(0.75))) return {};
   const hasTinyPages = random.chance(0.8);
   const operations = Math.ceil(each / 2);
-  return { collections: { clients: 3, operations, types: COLLECTION_TYPES, hasQueues: true, hasTinyPages } };
+  return {
+    collections: { clients: 3, operations, types: COLLECTION_TYPES, hasQueues: true, hasTinyPages, engineScale: 4 },
+  };
 }
 
 /** Usually one data centre with three to five nodes; for some seeds, two or three data centres. */

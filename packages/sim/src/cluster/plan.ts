@@ -80,6 +80,8 @@ export interface CollectionsPlan {
   /** Whether the clients also use job queues, with blocking pops. */
   readonly hasQueues: boolean;
   readonly hasTinyPages: boolean;
+  /** Multiplies the sizes of memtables and tables. Pages would otherwise make flushes the main cost of a run. */
+  readonly engineScale: number;
 }
 
 /**

@@ -10,7 +10,13 @@
 import { readU32 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { ByteWriter } from '@torc/base/byte-writer';
-import { ENTRY_HEADER_BYTES, ENTRY_PATCH, ENTRY_WHOLE, SAME_VALUES, writeEntryHeader } from '@torc/storage/commit-log/entry';
+import {
+  ENTRY_HEADER_BYTES,
+  ENTRY_PATCH,
+  ENTRY_WHOLE,
+  SAME_VALUES,
+  writeEntryHeader,
+} from '@torc/storage/commit-log/entry';
 import type { KeyRange } from '@torc/storage/key';
 
 /**
