@@ -271,11 +271,11 @@ const resurrectionRun: Catcher = {
   run: (seed, planted) => new ResurrectionRun(seed, RETURNS[seed % RETURNS.length] ?? RETURNS[0], planted).run(),
 };
 
-function contended(type: ContendedOptions['type'], ...faults: ContendedOptions['faults']): Catcher {
+function contended(type: ContendedOptions['type'], nodes = 3, ...faults: ContendedOptions['faults']): Catcher {
   return {
     name: 'collections: linearizable, with valid trees',
     cost: 5,
-    run: (seed, planted) => runContendedCollections({ seed, planted, type, faults }),
+    run: (seed, planted) => runContendedCollections({ seed, planted, type, nodes, faults }),
   };
 }
 
@@ -381,7 +381,8 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'event-leaves-before-commit': publishingRun,
   'build-sets-head-early': copyingRun,
   'page-changes-without-head': contended('hash'),
-  'head-and-pages-in-two-entries': contended('list', 'crash-inside', 'crash-inside', 'crash-inside'),
+  // With other replicas, repair would remove the pages that a crashed leader has stored alone.
+  'head-and-pages-in-two-entries': contended('list', 1, 'crash-inside'),
   'dropped-write-set-leaves-write': contended('list'),
   'detached-member-found-in-index': contended('zset'),
   'script-runs-twice-after-failover': scriptingRun,

@@ -1,4 +1,4 @@
-/** A short cluster run in which three nodes serve only collections of one type, with tiny pages. */
+/** A short cluster run in which clients contend for collections of one type, with tiny pages. */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { ClusterRun } from '../cluster/cluster-run.ts';
 import type { Fault, FaultKind } from '../cluster/fault-plan.ts';
@@ -13,27 +13,25 @@ export interface ContendedOptions {
   readonly seed: number;
   readonly planted: readonly PlantedBug[];
   readonly type: CollectionType;
+  /** The number of members, each of which has every partition. */
+  readonly nodes: number;
   readonly faults: readonly FaultKind[];
 }
 
-export async function runContendedCollections({
-  seed,
-  planted,
-  type,
-  faults,
-}: ContendedOptions): Promise<readonly string[]> {
+export async function runContendedCollections(options: ContendedOptions): Promise<readonly string[]> {
+  const { seed, planted, type, nodes, faults } = options;
   const random = new SimRandom(seed).fork('contended collections');
   const faultOf = (kind: FaultKind, at: number): Fault => {
     const atMs = 100 + random.below(OPERATIONS * PAUSE_MS);
-    return { kind, atMs, lastsMs: 300, node: at % 3, side: [], loss: 'dropped', ms: 0 };
+    return { kind, atMs, lastsMs: 300, node: at % nodes, side: [], loss: 'dropped', ms: 0 };
   };
   const plan: ClusterPlan = {
     format: 1,
     seed,
     shape: {
-      members: [1, 2, 3].map((n) => ({ id: `n${n}`, host: `h${n}`, rack: `r${n}`, dc: 'd1' })),
+      members: Array.from({ length: nodes }, (_, n) => ({ id: `n${n}`, host: `h${n}`, rack: `r${n}`, dc: 'd1' })),
       partitionBits: 1,
-      copies: [{ dc: 'd1', copies: 3 }],
+      copies: [{ dc: 'd1', copies: nodes }],
     },
     workload: {
       keys: 1,
