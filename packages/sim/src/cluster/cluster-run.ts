@@ -194,6 +194,9 @@ export class ClusterRun {
     const diverged = this.#probe.counts.get('trees: differs') ?? 0;
     if (diverged > 0)
       this.#violations.push(`${diverged} comparisons found that a caught-up follower differs from its leader`);
+    const hasRot = this.#faults.struck.some(({ kind }) => kind === 'bit-rot');
+    if (!hasRot && this.#probe.counts.has('follower: a patch does not apply'))
+      this.#violations.push('a follower got a patch for a record that it does not have');
     const { departed, members } = this.#world;
     const lostAtMs = Math.max(...[...members, ...departed].map((member) => member.lostAtMs));
     for (const [name, calls] of this.log.byKey()) {
