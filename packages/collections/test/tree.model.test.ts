@@ -175,4 +175,19 @@ describe('tree', () => {
     assert.throws(() => entriesOf(store.open().tree(0)), /page 1 is missing/);
     assert.throws(() => store.check(), BrokenCollection);
   });
+
+  test('an inner page from another moment is damage, even if all its leaves match it', () => {
+    const store = new MemoryStore(TINY_TREE_SIZES);
+    for (let count = 0; count < 120; count += 1) {
+      const old = new Map(store.pages);
+      store.run((one) => one.tree(0).insertAt(count, EMPTY, span('abc')));
+      const current = new Map(store.pages);
+      const outdated = [...old].filter(
+        ([number, page]) => Buffer.compare((current.get(number) ?? page).view(), page.view()) !== 0,
+      );
+      for (const [number, page] of outdated) store.pages.set(number, page);
+      if (outdated.length > 0) assert.throws(() => entriesOf(store.open().tree(0)), BrokenCollection, `at ${count}`);
+      for (const [number, page] of current) store.pages.set(number, page);
+    }
+  });
 });

@@ -6,6 +6,7 @@
  * collection has been made. It may be an argument of that edit. Use `Span.copy` to keep it for longer.
  */
 import { assert } from '@torc/base/assert';
+import { BrokenCollection } from '../pages/broken-collection.ts';
 import type { Span } from '../pages/span.ts';
 import { freeOverflows, keyOf, valueOf } from './entry.ts';
 import { insertEntry, replaceValue } from './insertion.ts';
@@ -174,6 +175,7 @@ export class Cursor {
   #enterNextLeaf(): boolean {
     let at = this.#depth - 1;
     while (at >= 0 && (this.#path[at] as Node).index === (this.#path[at] as Node).slotCount - 1) at -= 1;
+    this.#checkCounts(at + 1);
     if (at < 0) return false;
     (this.#path[at] as Node).index += 1;
     this.#depth = at;
@@ -187,6 +189,7 @@ export class Cursor {
   #enterPreviousLeaf(): boolean {
     let at = this.#depth - 1;
     while (at >= 0 && (this.#path[at] as Node).index === 0) at -= 1;
+    this.#checkCounts(at + 1);
     if (at < 0) return false;
     (this.#path[at] as Node).index -= 1;
     this.#depth = at;
@@ -194,6 +197,17 @@ export class Cursor {
     for (let node = this.#descend(); ; node = this.#descend()) {
       node.index = node.level === 0 ? node.slotCount : node.slotCount - 1;
       if (node.level === 0) return true;
+    }
+  }
+
+  /**
+   * Verifies the counts of the path's inner nodes from this depth on. That would be too slow for every descent, so it
+   * is done when a walk leaves a node, and when an expected entry is missing.
+   */
+  #checkCounts(fromDepth: number): void {
+    for (let at = fromDepth; at < this.#depth; at += 1) {
+      const node = this.#path[at] as Node;
+      if (node.countOf(0, node.slotCount) !== node.count) throw new BrokenCollection('a node has the wrong count');
     }
   }
 
@@ -223,6 +237,7 @@ export class Cursor {
 
   #atEntry(): Node {
     const leaf = this.#current();
+    if (leaf.index >= leaf.slotCount) this.#checkCounts(0);
     assert(leaf.index < leaf.slotCount, 'the cursor must be at an entry');
     if (this.#bodyAt < 0) this.#bodyAt = leaf.bodyAt(leaf.index);
     return leaf;
