@@ -8,4 +8,6 @@ import queue_jobs
 
 queue = Queue(connection=Redis.from_url(os.environ["REDIS_URL"]))
 job, number = queue_jobs.produce(lambda number: queue.enqueue(queue_jobs.complete, number))
-assert job.latest_result(timeout=240).return_value == number * 2
+# Each wait must be shorter than redis-py's socket timeout.
+result = next(filter(None, (job.latest_result(timeout=1) for _ in range(240))))
+assert result.return_value == number * 2
