@@ -4,8 +4,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DamageError, DiskError } from '@torc/base/errors';
+import { HASH } from '@torc/base/record/value-type';
 import { SimCompressor } from '@torc/sim/compressor';
 import { SimRandom } from '@torc/sim/random';
+import { typedRecord } from '@torc/testkit/patches';
+import { readFileHeader } from '../../src/commit-log/log-reader.ts';
+import { manifestName } from '../../src/commit-log/names.ts';
 import type { Engine } from '../../src/engine.ts';
 import type { EngineKey, KeyRange } from '../../src/key.ts';
 import { tableNumbers } from '../../src/sstable/names.ts';
@@ -178,4 +182,18 @@ test('a range is measured by the blocks that it has in tables', async () => {
 test('the example of the protocol is a source that has ended', () => {
   const { extents, sources } = decodeSlice(Uint8Array.of(1, 0, 0, 0, 0, 0, 0));
   assert.deepEqual([sources, extents.map(({ sizes }) => sizes)], [1, [[]]]);
+});
+
+test('an import raises the version of the manifest if it has a typed record', async () => {
+  const [from, to] = [new World(), new World()];
+  const source = { world: from, engine: await from.open(TINY) };
+  const engine = await to.open(TINY);
+  const records = [recordOf(10, 'string'), typedRecord(HASH, 10, Uint8Array.of(1))];
+  for (const [at, record] of records.entries()) {
+    const key = KEYS.find(({ bucket, position }) => bucket === 1 && position >>> 30 === at) as EngineKey;
+    const range = rangeOf(0x40 * at, 0x40 * (at + 1));
+    put(source.engine, fresh(key), record);
+    assert.ok(await to.scheduler.settle(imported(engine, await slicesOf(source, range), range)));
+    assert.equal(readFileHeader(to.disk, manifestName(engine.parts.manifest.number), 'manifest').version, 2 + at);
+  }
 });

@@ -1,0 +1,84 @@
+/** Tests when a write set uses patches, and what they cost in the log and the memtable. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Collection } from '@torc/collections/collection';
+import { Span } from '@torc/collections/pages/span';
+import { ELEMENTS, LIST_SHAPE, pushElement, removeElements } from '@torc/collections/types/list';
+import { ReadView } from '../../src/store/views.ts';
+import { asBytes, NodeWorld } from '../support/node-world.ts';
+
+const KEY = asBytes('queue');
+const ELEMENT_BYTES = 100;
+
+function open({ node }: NodeWorld): Collection | undefined {
+  return node.keyspace.openCollection(0, KEY, 0, KEY.length, new ReadView());
+}
+
+/** Changes the list in one write set, and returns the bytes that this adds to the log. */
+function edit(world: NodeWorld, work: (list: Collection) => void): number {
+  const { engine, keyspace } = world.node;
+  keyspace.prepare();
+  const before = engine.log.writtenBytes + engine.openBytes;
+  engine.withLoaded(() =>
+    keyspace.atomically(() => work(open(world) ?? keyspace.newCollection(0, KEY, 0, KEY.length, LIST_SHAPE))),
+  );
+  return engine.log.writtenBytes + engine.openBytes - before;
+}
+
+function push(world: NodeWorld, number: number): number {
+  return edit(world, (list) => pushElement(list, 'right', Span.of(asBytes(`${number}`.padEnd(ELEMENT_BYTES)))));
+}
+
+function numbersIn(world: NodeWorld): number[] {
+  return world.node.engine.withLoaded(() => {
+    const cursor = (open(world) as Collection).tree(ELEMENTS).cursor();
+    const numbers: number[] = [];
+    for (let more = cursor.seekRank(0); more; more = cursor.next())
+      numbers.push(Number(String.fromCharCode(...cursor.value().view())));
+    return numbers;
+  });
+}
+
+test('a queue logs little more than its elements, rarely moves a page, and is recovered from the patches', async () => {
+  const world = new NodeWorld();
+  const { engine } = await world.open();
+  const [length, cycles] = [200, 1000];
+  for (let number = 0; number < length; number += 1) push(world, number);
+  const usedBytes = engine.memtable.usedBytes;
+  let logBytes = 0;
+  for (let number = length; number < length + cycles; number += 1)
+    logBytes += push(world, number) + edit(world, (list) => removeElements(list, 'left', 1));
+  assert.ok(logBytes / cycles < 500, `${logBytes / cycles} bytes of log per cycle`);
+  const memoryBytes = (engine.memtable.usedBytes - usedBytes) / cycles;
+  assert.ok(memoryBytes < 2 * ELEMENT_BYTES, `${memoryBytes} bytes of memtable per cycle`);
+  await world.pass(100);
+  await world.restart();
+  assert.deepEqual(numbersIn(world), Array.from({ length }, (_, n) => cycles + n));
+});
+
+test('a head is logged whole once in each memtable, and after a restart starts a new interval', async () => {
+  const world = new NodeWorld();
+  await world.open();
+  for (let number = 0; number < 10; number += 1) push(world, number);
+  const isWhole = (number: number): boolean => push(world, number) > 10 * ELEMENT_BYTES;
+  await world.flush();
+  assert.deepEqual([isWhole(10), isWhole(11)], [true, false]);
+  await world.pass(100);
+  await world.restart();
+  assert.deepEqual([isWhole(12), isWhole(13)], [true, false]);
+  const { vector, siblings } = world.record(KEY) ?? assert.fail();
+  const { lastStamp } = world.node.keyspace;
+  assert.deepEqual([vector.length, vector[1]?.upto, siblings[0]?.firstStamp], [2, lastStamp, lastStamp]);
+});
+
+test('a string that replaces a patched head is stored and flushed like any other', async () => {
+  const world = new NodeWorld();
+  await world.open();
+  for (let number = 0; number < 3; number += 1) push(world, number);
+  const value = 'x'.repeat((world.record(KEY)?.siblings[0]?.value.length ?? 0) + 8);
+  world.write(KEY, value);
+  world.write('next', 'entry');
+  await world.flush();
+  await world.restart();
+  assert.deepEqual([world.value(KEY), world.value('next')], [value, 'entry']);
+});

@@ -1,0 +1,20 @@
+/** The replication of patches on a simulated ring. `npm run bugs` shows that these runs detect the planted bugs. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PATCH_STORIES, runPatchingRing } from '../../src/bugs/patching-ring.ts';
+
+const BRANCHES: Partial<Record<(typeof PATCH_STORIES)[number], string>> = {
+  'a follower flushes': 'follower: a patch is logged whole',
+  'a follower differs': 'leader: a follower is compared',
+  'a follower gets pieces': 'leader: a follower is copied',
+  'nodes crash': 'follower: a patch is logged whole',
+};
+
+for (const story of PATCH_STORIES) {
+  test(`replicas end up equal when ${story}`, async () => {
+    const { violations, reached } = await runPatchingRing(story, Number(process.env['TORC_SEED'] ?? 1), []);
+    assert.deepEqual(violations, []);
+    const branch = BRANCHES[story];
+    if (branch !== undefined) assert.ok(reached.has(branch), `${branch} was not reached`);
+  });
+}
