@@ -42,7 +42,11 @@ export async function makeDirectory(): Promise<string> {
   const ports = { disk: new FsDisk(folder), random: new SystemRandom(new Uint8Array(32)), probe: SILENT_PROBE };
   const manifest = Manifest.open(ports, new DamagePolicy(false));
   const metas = [writeTable(ports.disk, manifest, 1, 0), writeTable(ports.disk, manifest, 2, 500)];
-  const log = new LogRecovery(ports, new DamagePolicy(false), { record: () => {}, patch: () => {}, state: () => {} }).run(0);
+  const log = new LogRecovery(ports, new DamagePolicy(false), {
+    record: () => {},
+    patch: () => {},
+    state: () => {},
+  }).run(0);
   log.file.close();
   await manifest.append({
     put: metas.map((meta) => ({ rank: 0, meta, holes: [], damaged: [] })),

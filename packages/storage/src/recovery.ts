@@ -92,7 +92,9 @@ export function recoverEngine(
   // Write the new manifest only after the rest of recovery has succeeded. Once the new manifest exists, startup no
   // longer reads the old one. If recovery then failed, the next startup would not report any damage in the old
   // manifest.
-  const manifest = spendReserve(ports, sureFloor, () => Manifest.begin(ports, { ...recovered, version: log.file.version }));
+  const manifest = spendReserve(ports, sureFloor, () =>
+    Manifest.begin(ports, { ...recovered, version: log.file.version }),
+  );
   if (isUnflushed) countAll(sink.memtable, counts);
   removeStale(ports, contents.tables, floor, keptSince(contents.state, floor));
   const report = {
@@ -214,7 +216,7 @@ class MemtableSink implements EntrySink {
     const found = memtable.find(key);
     const at = found === 0 ? 0 : memtable.recordAt(found);
     if (found !== 0 && patch.fits(memtable.wordsOf(found), at, at + memtable.recordBytes(found))) {
-      memtable.patch(key, found, patch, this.#batch);
+      memtable.patch(found, patch, this.#batch);
       memtable.settle();
     } else if (!this.#policy.salvage) {
       throw new UnfitPatch();

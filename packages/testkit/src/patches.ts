@@ -43,7 +43,8 @@ export function drawPatch(random: SimRandom, base: TorcRecord, stamp: number): D
     const removedBytes = random.below(Math.min(value.length - offset, 60) + 1);
     const inserted = drawBytes(random, random.chance(0.3) ? removedBytes : random.below(60));
     const at = writer.grow(6);
-    for (const [n, field] of [offset, removedBytes, inserted.length].entries()) writeU16(writer.bytes, at + 2 * n, field);
+    for (const [n, field] of [offset, removedBytes, inserted.length].entries())
+      writeU16(writer.bytes, at + 2 * n, field);
     writer.raw(inserted);
     value.splice(offset, removedBytes, ...inserted);
   }

@@ -13,7 +13,6 @@
  */
 import { copyWords, wordsOf } from '../bytes.ts';
 import { FLAG_FIRST_STAMP, FLAG_ID, INTERVAL_BYTES, TYPE_SHIFT, TYPED_RECORD_VERSION, WINNER_BYTES } from './codec.ts';
-import { MAX_STAMP } from './dot.ts';
 import { siblingCountIn, vectorEnd } from './in-place.ts';
 import { PAGE } from './value-type.ts';
 
@@ -27,6 +26,8 @@ const STAMP_AT = 12;
 const FIRST_STAMP_AT = 20;
 const SPLICE_HEAD_BYTES = 6;
 const TWO_32 = 4294967296;
+/** The bits of a stamp's high word that must be 0. */
+const ABOVE_STAMP = ~0x1fffff;
 
 /** Writes the fixed fields of a patch for the record at `at`. The splices follow at `PATCH_HEAD_BYTES`. */
 export function writePatchHead(
@@ -79,9 +80,8 @@ export class Patch {
     let at = start + PATCH_HEAD_BYTES;
     while (at + SPLICE_HEAD_BYTES <= end) at += SPLICE_HEAD_BYTES + words.getUint16(at + 4, true);
     if (at !== end) return false;
-    const stamp = stampIn(words, start + STAMP_AT);
-    const isLater = stampIn(words, start + BASE_STAMP_AT) < stamp;
-    return isLater && stamp <= MAX_STAMP && stampIn(words, start + FIRST_STAMP_AT) <= MAX_STAMP;
+    const highWords = words.getInt32(start + STAMP_AT + 4, true) | words.getInt32(start + FIRST_STAMP_AT + 4, true);
+    return (highWords & ABOVE_STAMP) === 0 && compareStamps(words, start + BASE_STAMP_AT, words, start + STAMP_AT) < 0;
   }
 
   /** Whether the valid record `[at, end)` is this patch's base, and the patch yields a valid record from it. */
@@ -90,10 +90,12 @@ export class Patch {
     const flags = record.getUint8(at + 1);
     if (siblingCountIn(record, at) !== 1 || (flags & FLAG_ID) !== 0) return false;
     const { words, start } = this;
-    const isBase = stampIn(record, at + 16) === stampIn(words, start + BASE_STAMP_AT);
+    const isBase = compareStamps(record, at + 16, words, start + BASE_STAMP_AT) === 0;
     if (record.getInt32(at + 12, true) !== words.getInt32(start, true) || !(isBase || this.#ignoresBase)) return false;
     const hasFirstStamp = (flags & FLAG_FIRST_STAMP) !== 0;
-    if (hasFirstStamp === (stampIn(words, start + FIRST_STAMP_AT) === 0)) return false;
+    const firstStampBits =
+      words.getInt32(start + FIRST_STAMP_AT, true) | words.getInt32(start + FIRST_STAMP_AT + 4, true);
+    if (hasFirstStamp === (firstStampBits === 0)) return false;
     const vectorBytes = vectorEnd(record, at);
     this.#valueAt = vectorBytes + (hasFirstStamp ? 8 : 0);
     // A record's vector covers its version, so the actor has an interval.
@@ -101,7 +103,7 @@ export class Patch {
     while (interval > at + WINNER_BYTES && record.getInt32(interval, true) !== words.getInt32(start, true))
       interval -= INTERVAL_BYTES;
     this.#intervalAt = interval - at;
-    return stampIn(record, interval + 12) < stampIn(words, start + STAMP_AT) && this.#measure(end - at);
+    return compareStamps(record, interval + 12, words, start + STAMP_AT) < 0 && this.#measure(end - at);
   }
 
   /**
@@ -152,8 +154,12 @@ export class Patch {
   }
 }
 
-function stampIn(words: DataView, at: number): number {
-  return words.getUint32(at, true) + words.getUint32(at + 4, true) * TWO_32;
+/** Compares two encoded stamps word by word, because V8 would allocate a heap number to return a stamp. */
+function compareStamps(a: DataView, aAt: number, b: DataView, bAt: number): number {
+  const offset = a.getInt32(aAt + 4, true) === b.getInt32(bAt + 4, true) ? 0 : 4;
+  const ofA = a.getUint32(aAt + offset, true);
+  const ofB = b.getUint32(bAt + offset, true);
+  return ofA < ofB ? -1 : ofA > ofB ? 1 : 0;
 }
 
 function copyStamp(from: DataView, start: number, into: DataView, at: number): void {

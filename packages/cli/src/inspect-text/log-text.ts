@@ -27,7 +27,7 @@ export function logRow(log: LogReport): TableRow {
     BATCHES: read && (read.nextBatch === read.firstBatch ? 'none' : `${read.firstBatch} to ${read.nextBatch - 1}`),
     FRAMES: read?.frames,
     'WHOLE RECORDS': read?.whole,
-    PARTS: read?.parts,
+    PATCHES: read?.parts,
     'STATE ENTRIES': read?.states,
     'VALID TO': read?.endBytes,
     'SYNCED TO': read?.syncedBytes,

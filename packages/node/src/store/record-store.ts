@@ -367,7 +367,7 @@ export class RecordStore {
     if (winnerType(old.bytes, old.start) !== next.type || winnerExpiresIn(words, old.start) !== next.expiresAtMs)
       return false;
     this.#seen.look(words, old.start, this.#identity);
-    if (this.#seen.own < 0 || !this.#patcher.write(key, old.ref, draft, this.#aim(next, old.start))) return false;
+    if (this.#seen.own < 0 || !this.#patcher.write(old.ref, draft, this.#aim(next, old.start))) return false;
     this.#announce(key);
     return true;
   }

@@ -53,7 +53,10 @@ test('a queue logs little more than its elements, rarely moves a page, and is re
   assert.ok(memoryBytes < 2 * ELEMENT_BYTES, `${memoryBytes} bytes of memtable per cycle`);
   await world.pass(100);
   await world.restart();
-  assert.deepEqual(numbersIn(world), Array.from({ length }, (_, n) => cycles + n));
+  assert.deepEqual(
+    numbersIn(world),
+    Array.from({ length }, (_, n) => cycles + n),
+  );
 });
 
 test('a head is logged whole once in each memtable, and after a restart starts a new interval', async () => {

@@ -102,8 +102,16 @@ const copyingRun: Catcher = {
   run: async (seed, planted) => (await runCopyingRing(seed, planted)).violations,
 };
 
-const collectingRun: Catcher = { name: 'collector run: whole trees, no unreachable page', cost: 1, run: runCollectingRing };
-const hintedCollections: Catcher = { name: 'hint run: strings replace collections', cost: 1, run: runHintedCollections };
+const collectingRun: Catcher = {
+  name: 'collector run: whole trees, no unreachable page',
+  cost: 1,
+  run: runCollectingRing,
+};
+const hintedCollections: Catcher = {
+  name: 'hint run: strings replace collections',
+  cost: 1,
+  run: runHintedCollections,
+};
 
 function patchingRun(story: Parameters<typeof runPatchingRing>[0]): Catcher {
   return {

@@ -53,6 +53,7 @@ class PatchingRun {
   readonly #leader: SimMember;
   readonly #follower: SimMember;
   #values = 0;
+  #expectsUnfitPatch = false;
 
   constructor(ring: SmallRing) {
     this.#ring = ring;
@@ -76,7 +77,6 @@ class PatchingRun {
     else await this.#crashNodes();
     if (violations.length === 0) await this.#heal();
     if (violations.length === 0) this.#compareReplicas();
-    if (story !== 'a follower differs' && probe.counts.has(UNFIT)) violations.push('a patch did not apply');
     return { violations, reached: probe.counts };
   }
 
@@ -95,6 +95,7 @@ class PatchingRun {
   async #rollFollowerBack(): Promise<void> {
     const { world } = this.#ring;
     await world.pass(200);
+    this.#expectsUnfitPatch = true;
     const pages = recordsOf(this.#follower, pageBucketOf(0));
     await this.#setFields(0, FIELDS / 2);
     await world.pass(200);
@@ -108,7 +109,7 @@ class PatchingRun {
 
   /** The follower misses many new pages. It catches up while the collections change, and clients read at its node. */
   async #refillFollower(): Promise<void> {
-    const { random, world } = this.#ring;
+    const { random, violations, world } = this.#ring;
     if (random.chance(0.3)) this.#follower.loseDisk();
     else this.#follower.crash('process');
     for (let field = FIELDS; field < 2 * FIELDS; field += 4) await this.#setFields(field, 4);
@@ -117,9 +118,9 @@ class PatchingRun {
       await world.settle(this.#follower.start());
       await this.#heal();
     });
-    // A packet on the slow link can still take seconds.
+    // A packet on the slow link can still take two seconds.
     world.network.heal();
-    await world.pass(8000);
+    if (violations.length === 0) await world.pass(2500);
   }
 
   /** The leader logs patches that no follower gets, and finds them in its log after a restart. */
@@ -198,11 +199,12 @@ class PatchingRun {
   }
 
   async #heal(): Promise<void> {
-    const { violations, world } = this.#ring;
+    const { probe, violations, world } = this.#ring;
     await world.pass(300);
-    const isDone = (): boolean => violations.length > 0 || unhealed(world, []).length === 0;
+    const hasUnfitPatch = (): boolean => !this.#expectsUnfitPatch && probe.counts.has(UNFIT);
+    const isDone = (): boolean => violations.length > 0 || hasUnfitPatch() || unhealed(world, []).length === 0;
     for (let ms = 0; ms < HEALED_WITHIN_MS && !isDone(); ms += 100) await world.pass(100);
-    violations.push(...unhealed(world, []));
+    violations.push(...(hasUnfitPatch() ? ['a patch did not apply'] : unhealed(world, [])));
   }
 
   #compareReplicas(): void {

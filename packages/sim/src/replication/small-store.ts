@@ -1,5 +1,14 @@
 /** An in-memory `LeaderStore`. A crash discards every batch that was not synced. */
-import type { ChangeRange, Changes, GatherSource, KeyPage, KeyRoom, Keys, KeySet, Page } from '@torc/cluster/replication/changes';
+import type {
+  ChangeRange,
+  Changes,
+  GatherSource,
+  KeyPage,
+  KeyRoom,
+  Keys,
+  KeySet,
+  Page,
+} from '@torc/cluster/replication/changes';
 import { type Entries, unpack } from '@torc/cluster/replication/codec/entries';
 import type { StoredPartition } from '@torc/cluster/leadership';
 import { horizonOf, type PartitionMark, type StreamMark } from '@torc/cluster/replication/marks';

@@ -63,7 +63,12 @@ export async function writeCheckpoint(
   disk.syncDirectory(path);
   disk.syncDirectory(CHECKPOINTS);
   disk.syncDirectory('');
-  await writeSnapshotManifest(ports, `${path}/${manifestName(CHECKPOINT_MANIFEST)}`, withCleanEnd(contents, cleanEnd), version);
+  await writeSnapshotManifest(
+    ports,
+    `${path}/${manifestName(CHECKPOINT_MANIFEST)}`,
+    withCleanEnd(contents, cleanEnd),
+    version,
+  );
   disk.syncDirectory(path);
   ports.probe.reached('checkpoint-written');
   return { path, tables: contents.tables.size, segments: segments.length };

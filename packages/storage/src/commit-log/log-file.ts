@@ -9,7 +9,14 @@ import { DiskError } from '@torc/base/errors';
 import type { AppendMode, Disk, DiskFile } from '@torc/base/ports/disk';
 import type { Probe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
-import { encodeFileHeader, END_MARK_BYTES, FILE_FORMAT_VERSION, FILE_HEADER_BYTES, FRAME_HEADER_BYTES, type FileHeader } from './frame.ts';
+import {
+  encodeFileHeader,
+  END_MARK_BYTES,
+  FILE_FORMAT_VERSION,
+  FILE_HEADER_BYTES,
+  FRAME_HEADER_BYTES,
+  type FileHeader,
+} from './frame.ts';
 import { TEMPORARY_SUFFIX } from './names.ts';
 
 export interface FilePorts {

@@ -108,7 +108,12 @@ export class ManifestFile {
    * Writes a new manifest asynchronously under a temporary name. Call `publishLater` afterwards to give it its final
    * name. If the disk is full, the partial file is deleted.
    */
-  static async prepareLater(ports: FilePorts, path: string, contents: ManifestContents, version: number): Promise<ManifestFile> {
+  static async prepareLater(
+    ports: FilePorts,
+    path: string,
+    contents: ManifestContents,
+    version: number,
+  ): Promise<ManifestFile> {
     const file = new ManifestFile(ports, path, contents, version);
     try {
       await file.#writeLater(file.#head);

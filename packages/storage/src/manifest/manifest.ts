@@ -161,7 +161,12 @@ export class Manifest {
     const number = this.#number + 1;
     let last: ManifestFile;
     try {
-      last = ManifestFile.make(this.#ports, manifestName(number), withCleanEnd(this.#contents, cleanEnd), this.#version);
+      last = ManifestFile.make(
+        this.#ports,
+        manifestName(number),
+        withCleanEnd(this.#contents, cleanEnd),
+        this.#version,
+      );
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.#ports.probe.reached('clean-end-not-stated');
@@ -282,7 +287,12 @@ export class Manifest {
 }
 
 /** Writes a manifest for a checkpoint in another directory. Resolves when it is durable. */
-export async function writeSnapshotManifest(ports: FilePorts, path: string, contents: ManifestContents, version: number = FILE_FORMAT_VERSION): Promise<void> {
+export async function writeSnapshotManifest(
+  ports: FilePorts,
+  path: string,
+  contents: ManifestContents,
+  version: number = FILE_FORMAT_VERSION,
+): Promise<void> {
   const file = await ManifestFile.prepareLater(ports, path, contents, version);
   await file.publishLater();
   file.close();

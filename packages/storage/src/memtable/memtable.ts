@@ -29,7 +29,15 @@ import { Arena, chunkOf, offsetOf, paddedBytes, prefetch } from './arena.ts';
 import { BatchUndo, type Undoable } from './batch-undo.ts';
 import { BucketParts, MEMTABLE_PARTS } from './bucket-parts.ts';
 import type { ChunkPool } from './chunk-pool.ts';
-import { DEAD_BIT, ENTRY_HEAD_BYTES, entryBytes, entryHasKey, entryRoomBytes, KEY_LENGTH_MASK, ROOM_UNIT_BYTES } from './entry-layout.ts';
+import {
+  DEAD_BIT,
+  ENTRY_HEAD_BYTES,
+  entryBytes,
+  entryHasKey,
+  entryRoomBytes,
+  KEY_LENGTH_MASK,
+  ROOM_UNIT_BYTES,
+} from './entry-layout.ts';
 import { RefTable } from './ref-table.ts';
 
 const TABLE_BITS = 6;
@@ -284,15 +292,15 @@ export class Memtable implements Undoable {
   }
 
   /**
-   * Applies a patch to the key's newest entry, `found`. `patch.fits` must just have accepted that entry's record.
+   * Applies a patch to `found`, the newest entry of its key. `patch.fits` must just have accepted that entry's record.
    * Returns the entry of the result, which is a new one with spare room if the record could not be changed in place.
    */
-  patch(key: EngineKey, found: number, patch: Patch, batch: number): number {
+  patch(found: number, patch: Patch, batch: number): number {
     const bytes = this.#arena.bytesOf(found);
     const words = this.#arena.wordsOf(found);
     const at = offsetOf(found);
     const oldBytes = words.getInt32(at + 12, true);
-    const recordAt = at + ENTRY_HEAD_BYTES + KEY_PREFIX_BYTES + key.end - key.start;
+    const recordAt = this.recordAt(found);
     const { peakBytes, sizeBytes } = patch;
     const fits = peakBytes <= entryRoomBytes(bytes, at) || (peakBytes === oldBytes && sizeBytes === oldBytes);
     if (fits && this.#beginRewrite(found, words, at, sizeBytes, batch >>> 0)) {
@@ -300,6 +308,7 @@ export class Memtable implements Undoable {
       return found;
     }
     const roomBytes = roomFor(peakBytes, winnerType(bytes, recordAt) === PAGE);
+    const key = this.keyOf(found, this.#scratch);
     const ref = this.stage(key, found, roomBytes, batch, false);
     const into = this.#arena.wordsOf(ref);
     into.setUint8(offsetOf(ref) + 11, roomBytes / ROOM_UNIT_BYTES);
@@ -413,8 +422,9 @@ export class Memtable implements Undoable {
     if (before !== batch || this.#undoBatch !== batch) {
       this.#beginUndo(batch);
       const oldBytes = words.getInt32(at + 12, true);
+      const recordAt = at + ENTRY_HEAD_BYTES + (words.getInt32(at + 8, true) & KEY_LENGTH_MASK);
       if (!this.savesReplaced) this.#undo.rewritesLogged(ref, before, oldBytes);
-      else this.#undo.rewrites(ref, before, this.bytesOf(ref).subarray(this.recordAt(ref)).subarray(0, oldBytes));
+      else this.#undo.rewrites(ref, before, this.bytesOf(ref).subarray(recordAt, recordAt + oldBytes));
     }
     words.setUint32(at + 4, batch, true);
     words.setInt32(at + 12, recordBytes, true);

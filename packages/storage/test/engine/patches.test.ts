@@ -177,7 +177,10 @@ test('a directory with patches, as release 0.2 wrote it, passes fsck and opens',
   assert.deepEqual(fsckDirectory(world.disk, new SimCompressor()).errors, []);
   const { whole, parts, malformed, entries } = inspectLog(world.disk, 2, { entries: 4 });
   assert.deepEqual([whole, parts, malformed], [2, 2, []]);
-  assert.deepEqual(entries.map(({ kind }) => kind), ['whole', 'whole', 'patch', 'patch']);
+  assert.deepEqual(
+    entries.map(({ kind }) => kind),
+    ['whole', 'whole', 'patch', 'patch'],
+  );
   const engine = await world.open();
   const value = Uint8Array.from('jello!', (letter) => letter.charCodeAt(0));
   const dot = { actor: 1, stamp: 0x75cd78800005 };

@@ -42,14 +42,14 @@ export class PatchStory {
     const base = this.model.get(name);
     const ref = engine.memtable.find(key);
     this.#stamp += 1;
-    if (base === undefined || ref === 0 || random.chance(0.03)) {
+    if (base === undefined || ref === 0 || this.#stamp % 29 === 0) {
       const record = typedRecord(random.pick([LIST, PAGE] as const), this.#stamp, drawBytes(random, random.below(200)));
       put(engine, key, record);
       this.model.set(name, record);
       return;
     }
     const { patch, result } = drawPatch(random, base, this.#stamp);
-    assert.ok(engine.patch(key, ref, new Patch().aim(patch, 0, patch.length)));
+    assert.ok(engine.patch(ref, new Patch().aim(patch, 0, patch.length)));
     this.model.set(name, result);
     this.patches += 1;
   }

@@ -2,13 +2,17 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { launchIn } from './launch.ts';
+import { type Launch, launchIn } from './launch.ts';
 
 const limitMs = 120_000;
 
 /** Asserts that the node exits with code 1, and returns its standard error. */
 export async function refusedStart(folder: string, ...flags: readonly string[]): Promise<string> {
-  const { file, args, cwd } = await launchIn(folder, flags);
+  return refusalOf(await launchIn(folder, flags));
+}
+
+/** Like `refusedStart`, for any release. */
+export async function refusalOf({ file, args, cwd }: Launch): Promise<string> {
   const child = spawn(file, args, { cwd, stdio: ['ignore', 'ignore', 'pipe'], timeout: limitMs });
   let said = '';
   child.stderr.on('data', (chunk: Buffer) => (said += chunk.toString('utf8')));

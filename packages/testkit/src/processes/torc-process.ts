@@ -147,7 +147,12 @@ export class TorcProcess implements AsyncDisposable {
 
   /** Like `restart`, but switches to the code of this checkout. */
   async upgrade(): Promise<void> {
-    this.#checkout = THIS_CHECKOUT;
+    await this.restartRelease(THIS_CHECKOUT);
+  }
+
+  /** Like `restart`, with the release in another checkout. */
+  async restartRelease(checkout: string): Promise<void> {
+    this.#checkout = checkout;
     await this.restart();
   }
 

@@ -80,6 +80,12 @@ export class LeaderState {
     return this.serves && !this.isHolding && !this.isDraining && !this.isLeaving;
   }
 
+  /** Whether a follower is getting a full copy, and so cannot apply patches. */
+  get isSendingPieces(): boolean {
+    for (const stream of this.streams) if (stream.isSendingPieces(this.partition)) return true;
+    return false;
+  }
+
   /** Updates `absentSince`. Call it after `group` has changed. */
   noteAbsences(leader: number): void {
     for (const { node } of this.replica.placement.replicas) {

@@ -185,10 +185,10 @@ export class Leader {
   append(state: LeaderState, changes: ChangeRange, id?: RequestId, reply: KeptReply = NO_REPLY): number {
     const { backlog, partition, replica, term, group } = state;
     const { words, start, end } = changes;
-    const { options } = this.#context;
+    const { copies, flaws, options } = this.#context;
     const { messageBytes } = options;
     assert(group !== undefined, 'I7: a led partition is in a commit group');
-    const whole = this.#hasJoiningFollower(state) ? this.#context.copies.withoutPatches(changes) : changes;
+    const whole = state.isSendingPieces && !flaws.patchesBeforeJoin ? copies.withoutPatches(changes) : changes;
     const sizeBytes = whole.end - whole.start;
     assert(sizeBytes <= messageBytes, 'the changes of one command fit into an append');
     const kept = reply.length > LEADER_LIMITS.replyBytes ? NO_REPLY : reply;
@@ -211,11 +211,6 @@ export class Leader {
       stream.addEntry(partition, whole !== changes && stream.isSendingPieces(partition) ? whole : changes, request);
     }
     return number;
-  }
-
-  #hasJoiningFollower({ partition, streams }: LeaderState): boolean {
-    if (this.#streams.lagging.size === 0 || this.#context.flaws.patchesBeforeJoin) return false;
-    return streams.some((stream) => stream.isSendingPieces(partition));
   }
 
   /**

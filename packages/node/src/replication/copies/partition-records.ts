@@ -10,7 +10,7 @@ import { FETCH_KEYS } from '@torc/storage/memtable/memtable';
 import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import { isAbsent } from '../../store/absent-record.ts';
-import { type RecordPutter } from '../../store/record-putter.ts';
+import type { RecordPutter } from '../../store/record-putter.ts';
 import type { RecordStore } from '../../store/record-store.ts';
 import { ChangeReader, ChangeWriter, keyList, keysIn, keyText, rangesIn } from './change-list.ts';
 import type { Loads } from './loads.ts';

@@ -9,7 +9,7 @@ import { MAX_PATCHED_BYTES, PATCH_HEAD_BYTES, Patch, writePatchHead } from '@tor
 import type { BlindVersion } from '@torc/base/record/single';
 import type { Draft } from '@torc/collections/pages/draft';
 import type { Engine } from '@torc/storage/engine';
-import type { EngineKey } from '@torc/storage/key';
+import { KEY_PREFIX_BYTES } from '@torc/storage/key';
 import type { RunningCommand } from '../running-command.ts';
 
 export class Patcher {
@@ -23,10 +23,10 @@ export class Patcher {
   }
 
   /**
-   * Makes `draft` the key's next version, which must keep the stored type and expiry. `ref` is the key's entry in the
-   * active memtable. Returns false, and changes nothing, if the record must be written whole.
+   * Makes `draft` the next version of the record at `ref` in the active memtable. It must keep the stored type and
+   * expiry. Returns false, and changes nothing, if the record must be written whole.
    */
-  write(key: EngineKey, ref: number, draft: Draft, version: BlindVersion): boolean {
+  write(ref: number, draft: Draft, version: BlindVersion): boolean {
     const { memtable } = this.#engine;
     const { base } = draft;
     const words = memtable.wordsOf(ref);
@@ -40,9 +40,9 @@ export class Patcher {
     const patch = this.#patch;
     writePatchHead(patch.words, words, at, version);
     patch.end = draft.writeSplices(patch.words, PATCH_HEAD_BYTES);
-    if (!this.#engine.patch(key, ref, patch)) return false;
+    if (!this.#engine.patch(ref, patch)) return false;
     // Followers that are catching up get the whole record, so that size counts towards the command's limit.
-    if (this.#running.isOn) this.#running.wrote(key.end - key.start + newBytes);
+    if (this.#running.isOn) this.#running.wrote(at - memtable.keyAt(ref) - KEY_PREFIX_BYTES + newBytes);
     return true;
   }
 }

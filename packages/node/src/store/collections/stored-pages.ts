@@ -138,7 +138,7 @@ export class StoredPages {
     }
     const version = this.#version;
     version.stamp = stamp;
-    if (view.ref !== 0 && this.#patcher.write(key, view.ref, draft, version)) return;
+    if (view.ref !== 0 && this.#patcher.write(view.ref, draft, version)) return;
     const content = draft.content();
     version.valueBytes = content.end - content.start;
     // A draft without splices still points at its base, which may be this very entry. It is then copied onto itself.

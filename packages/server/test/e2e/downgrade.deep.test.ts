@@ -1,0 +1,38 @@
+/** Tests that earlier releases open a directory of this one, until it has held a collection. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { launchIn, torcOnly } from '@torc/testkit/processes/launch';
+import { refusalOf } from '@torc/testkit/processes/refused-start';
+import { installRelease } from '@torc/testkit/processes/release';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+
+async function ask({ port }: TorcProcess, ...words: string[]): Promise<string> {
+  using client = await RawClient.connect(port);
+  return textOf(await client.command(...words));
+}
+
+for (const commit of ['ec3adf9', '1dd33f72']) {
+  const { checkout, missing } = installRelease(commit);
+
+  test(`release ${commit} reads strings, and refuses a directory with a hash`, {
+    skip: torcOnly || missing,
+  }, async () => {
+    await using node = await TorcProcess.start();
+    await ask(node, 'SET', 'string', 'value');
+    await node.stop();
+    await node.restartRelease(checkout);
+    assert.equal(await ask(node, 'GET', 'string'), 'value');
+    await node.stop();
+    await node.upgrade();
+    await ask(node, 'HSET', 'hash', 'a', '1');
+    await ask(node, 'HSET', 'hash', 'b', '2');
+    await node.kill();
+    assert.match(await refusalOf(await launchIn(node.folder, [], checkout)), /format version 3/);
+    await node.restart();
+    assert.equal(await ask(node, 'HLEN', 'hash'), '2');
+    await node.stop();
+    assert.match(await refusalOf(await launchIn(node.folder, ['--salvage'], checkout)), /format version 3/);
+  });
+}
