@@ -40,6 +40,10 @@ export class LoneNode implements AsyncDisposable {
     return new LoneNode(server, runtime, folder);
   }
 
+  get directory(): string {
+    return join(this.#folder, 'data');
+  }
+
   /** Flushes the memtable and empties the caches, so that the next read of any record goes to a table. */
   async evict(): Promise<void> {
     const { engine } = this.server.node;

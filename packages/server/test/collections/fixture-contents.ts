@@ -1,0 +1,38 @@
+/** The contents of the directory `fixtures/collections-1`: a small and a paged collection of each type. */
+interface Contents {
+  readonly writes: readonly string[];
+  /** Commands, and their replies. */
+  readonly reads: readonly (readonly [string, string])[];
+}
+
+function collectionsOf(suffix: string, count: number): Contents[] {
+  const numbers = Array.from({ length: count }, (_, n) => n + 1);
+  /** The seventh element needs an overflow page. */
+  const item = (n: number): string => (n === 7 ? 'long'.repeat(40) : `e${n}`);
+  const items = numbers.map(item).join(' ');
+  const all = (text: (n: number) => string): string => numbers.map(text).join(' ');
+  return [
+    {
+      writes: numbers.map((n) => `HSET hash${suffix} ${item(n)} v${n}`),
+      reads: [[`HMGET hash${suffix} ${items}`, all((n) => `v${n}`)]],
+    },
+    { writes: numbers.map((n) => `RPUSH list${suffix} ${item(n)}`), reads: [[`LRANGE list${suffix} 0 -1`, items]] },
+    {
+      writes: numbers.map((n) => `SADD set${suffix} ${item(n)}`),
+      reads: [[`SMISMEMBER set${suffix} ${items} absent`, `${all(() => '1')} 0`]],
+    },
+    {
+      writes: numbers.map((n) => `ZADD zset${suffix} ${n}.5 ${item(n)}`),
+      reads: [
+        [`ZRANGE zset${suffix} 0 -1`, items],
+        [`ZMSCORE zset${suffix} ${items}`, all((n) => `${n}.5`)],
+      ],
+    },
+    {
+      writes: numbers.map((n) => `XADD stream${suffix} ${n}-1 f ${item(n)}`),
+      reads: [[`XRANGE stream${suffix} - +`, all((n) => `${n}-1 f ${item(n)}`)]],
+    },
+  ];
+}
+
+export const FIXTURE_COLLECTIONS: readonly Contents[] = [...collectionsOf('-small', 2), ...collectionsOf('-paged', 16)];
