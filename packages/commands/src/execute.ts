@@ -109,7 +109,10 @@ function loadFor(
   return mayLoadAgain ? loading.then(() => ({ pageLoads: pageLoads + 1 })) : loading;
 }
 
-/** Returns a promise if a long script or command holds the command's keys, or if scripts have used up this event-loop turn. */
+/**
+ * Returns a promise if a long script or command holds the command's keys, or if scripts have used up this event-loop
+ * turn.
+ */
 function waitForScripts(call: Call, command: Command): Promise<Prepared> | undefined {
   const hold = call.node.holds.any ? blockingHold(call, command) : undefined;
   if (hold?.isBusy === true) return Promise.resolve({ failure: new CommandAborted(BUSY) });

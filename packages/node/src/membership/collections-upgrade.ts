@@ -16,7 +16,9 @@ import { sleep } from '../time/sleep.ts';
 import type { TopologyChanges } from './topology-changes.ts';
 
 const PROPOSE_MS = 5000;
-/** How long commands wait for the voters' decision, after this node has started or a member has announced the feature. */
+/**
+ * How long commands wait for the voters' decision, after this node has started or a member has announced the feature.
+ */
 const WAIT_MS = 2000;
 const POLL_MS = 20;
 

@@ -1,6 +1,7 @@
 /**
  * A database is empty when its layout changes, but an outdated disk may still have its keys or pages. They are
- * *stray*: their deletion is not in the log of the partitions that they now belong to, so no catch-up would remove them.
+ * *stray*: their deletion is not in the log of the partitions that they now belong to, so no catch-up would remove
+ * them.
  *
  * Only the comparison of two topologies reveals them. The node therefore makes a durable note before it replaces its
  * stored topology, in case it crashes before it has discarded the affected replicas.

@@ -57,7 +57,9 @@ export async function runHintedCollections(seed: number, planted: readonly Plant
   await world.pass(100);
   for (const member of world.members) {
     for (const key of KEYS) {
-      const fault = hasHead(recordAt(member.running.node, { db: 0, key }), 1) ? 'a losing head' : faultOf(member, 0, key);
+      const fault = hasHead(recordAt(member.running.node, { db: 0, key }), 1)
+        ? 'a losing head'
+        : faultOf(member, 0, key);
       if (fault !== undefined) violations.push(`${key} on ${member.id}: ${fault}`);
     }
   }

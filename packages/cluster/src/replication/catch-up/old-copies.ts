@@ -53,7 +53,14 @@ export class OldCopies {
       return !stream.isOver && progress?.phase === 'gathering' && progress.source === source;
     };
     const source: GatherSource = { partition, isAncestor: inventory.state === 'whole', isWanted };
-    stream.setProgress(partition, { phase: 'gathering', source, inventory, from: FROM_BEGINNING, number: 0, againMs: 0 });
+    stream.setProgress(partition, {
+      phase: 'gathering',
+      source,
+      inventory,
+      from: FROM_BEGINNING,
+      number: 0,
+      againMs: 0,
+    });
   }
 
   requestPage(stream: OutgoingStream, state: LeaderState, progress: InPhase<'gathering'>): void {

@@ -88,7 +88,7 @@ export class Leader {
   readonly #announced = { committed: 0, readMs: Number.NEGATIVE_INFINITY };
   #hasAbandoned = false;
   /** The highest log index that has been synced to this node's own disk. */
-  #synced = 0;
+  synced = 0;
   /** Whether the append being assembled has been given its number. */
   #isAppendOpen = false;
   #turnHasAppend = false;
@@ -200,7 +200,7 @@ export class Leader {
     state.touched = number;
     state.writes += 1;
     group.touched = number;
-    this.#commits.activate(group, this.#synced);
+    this.#commits.activate(group, this.synced);
     backlog.addRange(number, words, start, end);
     if (backlog.isOver(options.backlogBytes)) replica.trim(options.backlogBytes);
     const request = id && { partition, id, reply: kept };
@@ -234,7 +234,7 @@ export class Leader {
     const { group } = state;
     if (group === undefined) return;
     group.busy.add(state);
-    this.#commits.activate(group, this.#synced);
+    this.#commits.activate(group, this.synced);
   }
 
   /** Forces an append, and returns its number. Its commit proves that this node still leads (Raft's ReadIndex). */
@@ -270,7 +270,7 @@ export class Leader {
     // follower stops counting towards commits, and may then be lower than the index of the caller's write.
     const upTo = Number.isFinite(number) ? number : (group?.committed ?? 0);
     const followers = group?.followers.filter(({ acked }) => acked >= upTo) ?? [];
-    return [...(this.#synced >= upTo ? [this.#context.node] : []), ...followers.map(({ to }) => to)];
+    return [...(this.synced >= upTo ? [this.#context.node] : []), ...followers.map(({ to }) => to)];
   }
 
   onAck(from: number, ack: Ack): void {
@@ -297,8 +297,8 @@ export class Leader {
   durable(batch: number): void {
     while (this.#unsynced.length > 0 && (this.#unsynced[0] as Written).batch <= batch) {
       const { number } = this.#unsynced.shift() as Written;
-      assert(number >= this.#synced, 'I7: appends become durable in order');
-      this.#synced = number;
+      assert(number >= this.synced, 'I7: appends become durable in order');
+      this.synced = number;
     }
   }
 
@@ -309,7 +309,7 @@ export class Leader {
     if (lagging.size > 0) for (const stream of lagging) this.#catchUp.advance(stream);
     this.#raiseHorizon();
     if (this.#turnHasAppend) this.#trackOwnSync(ownStream.number);
-    this.#commits.advance(this.#synced, this.#context.nowMs, this.#onAdvance);
+    this.#commits.advance(this.synced, this.#context.nowMs, this.#onAdvance);
     for (let state = this.#waiting.shift(); state !== undefined; state = this.#waiting.shift()) {
       state.hasNewWait = false;
       if (state.waits.length > 0) this.#settle(state);
@@ -317,7 +317,7 @@ export class Leader {
     const committed = this.#commits.upTo(ownStream.number);
     assert(committed >= ownStream.committed, 'I7: the commit number never falls');
     assert(committed <= ownStream.number, 'I7: only existing appends are committed');
-    assert(this.#synced <= ownStream.number, 'I7: only existing appends are durable');
+    assert(this.synced <= ownStream.number, 'I7: only existing appends are durable');
     ownStream.committed = committed;
     if (this.#isDirty) copies.markStream(ownStream);
     this.sendAppend();
@@ -558,7 +558,7 @@ export class Leader {
   #regroup(partition: number): void {
     const state = this.byPartition.get(partition);
     if (state === undefined) return;
-    this.#commits.regroup(state, this.#context.flaws.countsRemoved ? this.#streams.all : state.streams, this.#synced);
+    this.#commits.regroup(state, this.#context.flaws.countsRemoved ? this.#streams.all : state.streams, this.synced);
     state.noteAbsences(this.#context.node);
     this.#context.mayNeedHandOver = true;
     this.#settle(state);
@@ -570,7 +570,7 @@ export class Leader {
     if (this.#isDirty) this.#unsynced.push({ batch: this.#context.copies.batch, number });
     // The leader wrote nothing to disk in this event-loop turn. The append `number` therefore needs no sync of its own:
     // it is locally durable as soon as all earlier appends are.
-    else if (last === undefined) this.#synced = number;
+    else if (last === undefined) this.synced = number;
     else this.#unsynced[this.#unsynced.length - 1] = { batch: last.batch, number };
   }
 
@@ -581,10 +581,6 @@ export class Leader {
   nextNumber(): number {
     this.#makeRoom(this.#context.options.messageBytes / 16);
     return this.#context.ownStream.number + (this.#isAppendOpen ? 0 : 1);
-  }
-
-  get synced(): number {
-    return this.#synced;
   }
 
   /** Returns the number of the append being assembled, starting a new one if necessary. */
