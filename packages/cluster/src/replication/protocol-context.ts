@@ -46,6 +46,7 @@ export const LEADER_OPTIONS: LeaderOptions = {
   missedKeysBytes: 64 * 1024 * 1024,
   commandNames: 4096,
   replyBytes: 4 * 1024 * 1024,
+  retryMs: 5000,
   allReplyBytes: 64 * 1024 * 1024,
   messageBytes: LEADER_LIMITS.changesBytes,
 };
@@ -178,7 +179,7 @@ export class ProtocolContext {
   constructor(parts: ProtocolParts) {
     const { node, boot, copies, options, probe, stamp, nowMs, onCatchUp, isDamaged, compare, begunAgain = 0 } = parts;
     const requestLogs = (): RequestLog[] => [...this.replicas.values()].map(({ requests }) => requests);
-    this.replyBudget = new ReplyBudget(options.allReplyBytes, requestLogs);
+    this.replyBudget = new ReplyBudget(options.allReplyBytes, options.commandNames, requestLogs);
     this.compare = compare ?? (() => ALL_DIFFERS);
     this.tables = parts.tables ?? NO_TABLES;
     this.pace = parts.pace ?? atOnce;

@@ -14,6 +14,7 @@
  * none.
  */
 import { assert } from '@torc/base/assert';
+import { STAMPS_PER_MS } from '@torc/base/record/dot';
 import type { Backlog, BacklogEntry, History } from './backlog.ts';
 import type { Changes, Keys } from './changes.ts';
 import { type RequestLimits, RequestLog } from './request-log.ts';
@@ -202,7 +203,7 @@ export class Replica {
    */
   logRequest({ id, reply }: AppendRequest, at: Position, stamp: number, limits: RequestLimits): void {
     this.requests.add(id, at, stamp, reply);
-    this.requests.trim(limits.commandNames, limits.replyBytes);
+    this.requests.trim(limits.commandNames, limits.replyBytes, stamp - limits.retryMs * STAMPS_PER_MS);
   }
 
   /**

@@ -7,7 +7,8 @@
  * 2. If a request was first sent after `since` and is not in the log, it never ran. This follows from rule 1, because a
  *    request always runs at a later timestamp than it was sent: every message advances its receiver's logical clock.
  * 3. When a catch-up undoes uncommitted writes, their requests and replies are removed from the log.
- * 4. Only the newest replies are kept, because a reply is needed only while its client still waits.
+ * 4. Only the newest replies are kept, because a reply is needed only while its client still waits. A reply for which a
+ *    client may still wait is exempt from the limits of its partition, and so are all later ids (`reply-budget.ts`).
  * 5. A node keeps up to a million ids. They are stored in a typed array, because objects would cause long GC pauses.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
@@ -23,6 +24,11 @@ export const NO_REPLY: KeptReply = new Uint8Array(0);
  */
 const [NODE, BOOT, COUNT, STAMP, NUMBER, REPLY_AT] = [0, 1, 2, 3, 4, 5] as const;
 const FIELDS = 6;
+export const REQUEST_BYTES: number = FIELDS * Float64Array.BYTES_PER_ELEMENT;
+
+/** Bounds the ids that recent replies keep, as a multiple of the usual limit, because a lookup is a linear search. */
+const MAX_EXCESS = 16;
+
 const MIN_SLACK_BYTES = 4096;
 const NO_ROWS = new Float64Array(0);
 
@@ -39,6 +45,8 @@ export interface RequestLimits {
   readonly commandNames: number;
   /** Maximum total size of the replies kept per partition. */
   readonly replyBytes: number;
+  /** How long a reply is exempt from both limits. */
+  readonly retryMs: number;
 }
 
 export class RequestLog {
@@ -58,6 +66,8 @@ export class RequestLog {
   #droppedBytes = 0;
   /** The index of the oldest request whose reply is still stored. */
   #firstReply = 0;
+  /** No request before this index has a reply that is exempt from the limits. */
+  #firstRecent = 0;
 
   constructor(since: number) {
     this.#since = since;
@@ -69,6 +79,11 @@ export class RequestLog {
 
   get replyBytes(): number {
     return this.#replies.end - this.#replyAt(this.#firstReply);
+  }
+
+  /** The memory of the replies, and of the ids beyond the usual limit of `most`. */
+  excessBytes(most: number): number {
+    return this.replyBytes + Math.max(0, this.#count - most) * REQUEST_BYTES;
   }
 
   add({ node, boot, count }: RequestId, { term, number }: Position, stamp: number, reply: KeptReply): void {
@@ -114,6 +129,7 @@ export class RequestLog {
     this.#droppedBytes += Math.min(endBytes, 0);
     this.#count = kept;
     this.#firstReply = Math.min(this.#firstReply, kept);
+    this.#firstRecent = Math.min(this.#firstRecent, kept);
     this.#terms = this.#terms.filter(({ row }) => row < kept);
     for (const { id, stamp, reply } of requests) this.add(id, at, stamp, reply);
     this.#since = Math.max(this.#since, since);
@@ -129,14 +145,32 @@ export class RequestLog {
     return { was: firstSent > this.#since ? 'new' : 'lost' };
   }
 
-  /** Evicts the oldest ids and replies that exceed the limits. */
-  trim(most: number, replyBytes: number): void {
-    if (this.#count - most >= most / 4) this.#drop(this.#count - most);
-    this.trimReplies(replyBytes);
+  /** Evicts the oldest ids and replies that exceed the limits, up to the first reply from `recentStamp` or later. */
+  trim(most: number, replyBytes: number, recentStamp: number = Number.POSITIVE_INFINITY): void {
+    while (this.#firstRecent < this.#count && !this.#hasReplySince(this.#firstRecent, recentStamp)) {
+      this.#firstRecent += 1;
+    }
+    const kept = Math.min(Math.max(most, this.#count - this.#firstRecent), MAX_EXCESS * most);
+    if (this.#count - kept >= kept / 4) this.#drop(this.#count - kept);
+    this.#trimReplies(Math.max(replyBytes, this.#replies.end - this.#replyAt(this.#firstRecent)));
+  }
+
+  /** Evicts the oldest ids and replies, whatever their age, until `excessBytes(most)` is at most `maxBytes`. */
+  shrink(most: number, maxBytes: number): void {
+    const bytesFrom = (row: number): number =>
+      this.#replies.end - this.#replyAt(Math.max(row, this.#firstReply)) + (this.#count - row - most) * REQUEST_BYTES;
+    let first = 0;
+    while (this.#count - first > most && bytesFrom(first) > maxBytes) first += 1;
+    if (first > 0) this.#drop(first);
+    this.#trimReplies(maxBytes);
+  }
+
+  #hasReplySince(row: number, stamp: number): boolean {
+    return this.#field(row, STAMP) >= stamp && row >= this.#firstReply && this.#replyAt(row + 1) > this.#replyAt(row);
   }
 
   /** Evicts the oldest replies, until the others total at most `replyBytes`. */
-  trimReplies(replyBytes: number): void {
+  #trimReplies(replyBytes: number): void {
     while (this.replyBytes > replyBytes) this.#firstReply += 1;
     // Reclaim the space of evicted requests only once enough has accumulated, because doing so copies all remaining
     // data.
@@ -171,6 +205,7 @@ export class RequestLog {
     this.#rows.copyWithin(0, count * FIELDS, this.#count * FIELDS);
     this.#count -= count;
     this.#firstReply = Math.max(this.#firstReply - count, 0);
+    this.#firstRecent = Math.max(this.#firstRecent - count, 0);
     const first = this.#terms.findLastIndex(({ row }) => row <= count);
     this.#terms = this.#terms.slice(first).map(({ term, row }) => ({ term, row: Math.max(row - count, 0) }));
   }

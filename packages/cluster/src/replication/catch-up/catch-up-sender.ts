@@ -388,13 +388,15 @@ export class CatchUpSender implements CatchUpDriver {
     assert(compareTerms(term, replica.promised) === 0, 'I1: a leader has promised no higher term');
     if (stream.sizeBytes + changes.length > this.#context.options.messageBytes) this.#leader.sendAppend();
     if (isOld && replica.copy.state !== 'old') stream.addSettled(partition);
+    const missed = requests.after(since, LEADER_LIMITS.catchUpReplyBytes);
+    const omitted = missed.splice(0, Math.max(0, missed.length - LEADER_LIMITS.catchUpRequests));
     stream.addCatchUp({
       partition,
       term,
       since,
       changes,
-      requests: requests.after(since, LEADER_LIMITS.catchUpReplyBytes),
-      requestsSince: requests.since,
+      requests: missed,
+      requestsSince: omitted.reduce((newest, { stamp }) => Math.max(newest, stamp), requests.since),
     });
     stream.setProgress(partition, { phase: 'replicating', number: this.#leader.openAppend() });
   }

@@ -12,7 +12,7 @@ export const LEADER_LIMITS = {
   changesBytes: 23_068_672,
   /**
    * Maximum size of a command's reply that is replicated so that a retry can be answered after a failover. Only the
-   * replies of scripts may be this long.
+   * replies of scripts and of commands on collections may be this long.
    */
   replyBytes: 1_048_576,
   /**
@@ -22,6 +22,8 @@ export const LEADER_LIMITS = {
   shortReplyBytes: 256,
   /** Maximum total size of the replies in one partition's catch-up. It leaves room for a full load of changes. */
   catchUpReplyBytes: 524_288,
+  /** Maximum number of request ids in one partition's catch-up. */
+  catchUpRequests: 5120,
   /**
    * Maximum total number of items in a message's lists. It bounds memory use, because an item encoded in one byte takes
    * about a hundred bytes when decoded.
