@@ -7,7 +7,7 @@ import { NO_TERM as TERM } from '../../src/replication/term.ts';
 
 test('one log may use what the others leave, and the largest logs are trimmed first', () => {
   const logs = [new RequestLog(0), new RequestLog(0), new RequestLog(0)];
-  const budget = new ReplyBudget(3200, () => logs);
+  const budget = new ReplyBudget(3200, 100, () => logs);
   const add = (log: number, count: number): void => {
     for (let n = 1; n <= count; n += 1) {
       logs[log]?.add({ node: 1, boot: 1, count: n }, { term: TERM, number: n }, n, new Uint8Array(100));
@@ -30,4 +30,15 @@ test('one log may use what the others leave, and the largest logs are trimmed fi
     sent?.map(({ reply }) => reply.length),
     [0, 0, 100, 100],
   );
+});
+
+test('ids beyond the usual number count, and go with their replies', () => {
+  const log = new RequestLog(0);
+  const budget = new ReplyBudget(3200, 10, () => [log]);
+  for (let n = 1; n <= 100; n += 1) {
+    log.add({ node: 1, boot: 1, count: n }, { term: TERM, number: n }, n, new Uint8Array(100));
+    budget.added(100);
+  }
+  // 24 requests take 2,400 bytes of replies, and 14 times 48 bytes of further ids.
+  assert.deepEqual([log.replyBytes, log.since], [2400, 76]);
 });

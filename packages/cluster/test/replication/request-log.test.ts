@@ -56,3 +56,25 @@ test('the oldest replies go before their names: what nobody waits for is not ask
   requests.trim(100, 60);
   assert.deepEqual([8, 9, 11].map(replyOf), [undefined, 9, 11]);
 });
+
+test('a recent reply and all later ids outlast the limits, until the reply is old', () => {
+  const requests = new RequestLog(0);
+  const add = (count: number, recentStamp: number): void => {
+    requests.add(name(count), at(1, count), count, count === 50 ? new Uint8Array(20).fill(7) : NO_REPLY);
+    requests.trim(10, 5, recentStamp);
+  };
+  for (let count = 1; count <= 150; count += 1) add(count, 50);
+  assert.deepEqual(requests.find(name(50), 49), { was: 'done', at: at(1, 50), reply: new Uint8Array(20).fill(7) });
+  assert.equal(requests.find(name(20), 19).was, 'lost');
+  add(151, 51);
+  assert.deepEqual([requests.since, requests.replyBytes], [141, 0]);
+});
+
+test('recent replies keep at most 20 times the usual number of ids', () => {
+  const requests = new RequestLog(0);
+  for (let count = 1; count <= 1000; count += 1) {
+    requests.add(name(count), at(1, count), count, ONE);
+    requests.trim(10, 5, 0);
+  }
+  assert.ok(requests.since > 800 && requests.since <= 840, `${requests.since}`);
+});

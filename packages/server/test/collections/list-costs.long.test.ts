@@ -1,0 +1,48 @@
+/** The cost of list commands, counted in page lookups and written records. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { say } from '@torc/testkit/clients/user-talk';
+import { LoneNode } from '../support/lone-node.ts';
+
+const LENGTH = 20_000;
+const elementOf = (n: number): string => `${n}`.padEnd(100, '.');
+
+async function costOf({ server: { node } }: LoneNode, work: () => Promise<unknown>): Promise<[number, number]> {
+  const [lookups, records] = [node.pageLookups, node.engine.publishedRecords];
+  await work();
+  return [node.pageLookups - lookups, node.engine.publishedRecords - records];
+}
+
+async function fill(client: RawClient): Promise<void> {
+  assert.equal(await client.command('RPUSH', 'list', ...Array.from({ length: LENGTH }, (_, n) => elementOf(n))), LENGTH);
+}
+
+test('a queue costs as much after its elements have been replaced twice as at first', async () => {
+  await using node = await LoneNode.start();
+  using client = await RawClient.connect(node.port);
+  await fill(client);
+  const cycles = 4000;
+  const pipeline = `RPUSH list ${elementOf(0)}\r\nLPOP list\r\n`.repeat(cycles);
+  for (let round = 0; round < (2 * LENGTH) / cycles; round += 1) {
+    const [lookups, records] = await costOf(node, () => client.sendMany(pipeline, 2 * cycles));
+    assert.ok(lookups < 10 * cycles && records < 7 * cycles, `round ${round}: ${lookups} lookups, ${records} records`);
+  }
+});
+
+test('a change in the middle writes one path, and an index or a trim reads few pages', async () => {
+  await using node = await LoneNode.start();
+  using client = await RawClient.connect(node.port);
+  await fill(client);
+  for (const [command, reply, maxLookups, maxRecords] of [
+    ['LINDEX list 12345', elementOf(12_345), 3, 0],
+    ['LSET list 12345 x', 'OK', 6, 4],
+    [`LINSERT list BEFORE ${elementOf(10_000)} y`, '20001', 2000, 8],
+    ['LREM list 0 y', '1', 4000, 6],
+    ['LTRIM list 5000 5001', 'OK', 2000, 40],
+  ] as const) {
+    const [lookups, records] = await costOf(node, async () => assert.equal(await say(client, command), reply));
+    console.log(command, lookups, records);
+    assert.ok(lookups <= maxLookups && records <= maxRecords, `${command}: ${lookups} lookups, ${records} records`);
+  }
+});

@@ -1,0 +1,11 @@
+/** Blocking pops on a simulated ring, with more seeds than in the long tier. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runBlockingRing } from '../../src/bugs/blocking-ring.ts';
+
+for (let seed = 2; seed <= 12; seed += 1) {
+  test(`seed ${seed}`, async () => {
+    const { violations } = await runBlockingRing({ seed, faults: ['split', 'crash', 'cut', 'stop', 'crash'] });
+    assert.deepEqual(violations, []);
+  });
+}

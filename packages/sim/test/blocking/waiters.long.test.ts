@@ -1,0 +1,79 @@
+/** Waiters on a simulated ring: their order, and how they follow their keys. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { textOf } from '../../src/cluster/buckets.ts';
+import type { RawConnection } from '../../src/cluster/raw-connection.ts';
+import { nodesOf, Story } from '../cluster/story.ts';
+
+const KEY = 'jobs';
+
+interface Cast {
+  readonly story: Story;
+  readonly leader: string;
+  readonly follower: string;
+  /** The member without a replica of the key. */
+  readonly outsider: string;
+}
+
+async function startRing(seed: string): Promise<Cast> {
+  const story = await Story.start({ seed, members: nodesOf('a', 4), copies: 3, partitionBits: 1 });
+  const leader = story.leader(KEY) ?? assert.fail('no leader');
+  const replicas = story.replicas(KEY);
+  const follower = replicas.find((id) => id !== leader) as string;
+  const outsider = story.world.members.find(({ id }) => !replicas.includes(id))?.id as string;
+  return { story, leader, follower, outsider };
+}
+
+async function send(story: Story, id: string, command: string, forMs = 30): Promise<RawConnection> {
+  const connection = story.sim(id).connectRaw();
+  connection.send(commandBytes(command.split(' ')));
+  await story.world.pass(forMs);
+  return connection;
+}
+
+function shown(reply: Reply): string {
+  if (reply instanceof ErrorReply) return reply.text;
+  if (reply instanceof Uint8Array) return textOf(reply);
+  return Array.isArray(reply) ? reply.map(shown).join(' ') : JSON.stringify(reply);
+}
+
+const repliesOf = ({ received }: RawConnection): string => received.map(shown).join();
+
+test('waiters on different nodes are served in the order of their arrival, also after a failover', async () => {
+  const { story, leader, follower, outsider } = await startRing('order');
+  const waiters: RawConnection[] = [];
+  for (const id of [outsider, follower, outsider, follower]) waiters.push(await send(story, id, `BLPOP ${KEY} 0`));
+  await send(story, leader, `RPUSH ${KEY} a`);
+  story.sim(leader).crash('process');
+  await send(story, follower, `LLEN ${KEY}`, 2500);
+  for (const element of ['b', 'c']) await send(story, follower, `RPUSH ${KEY} ${element}`, 100);
+  assert.deepEqual(waiters.map(repliesOf), ['jobs a', 'jobs b', 'jobs c', '']);
+});
+
+test('an element whose waiter does not take it goes to the next waiter', async () => {
+  const { story, leader, follower, outsider } = await startRing('reserved');
+  const stalled = await send(story, outsider, `BLPOP ${KEY} 0`);
+  const next = await send(story, follower, `BLPOP ${KEY} 0`);
+  story.sim(outsider).clock.block(300);
+  await send(story, leader, `RPUSH ${KEY} a`, 40);
+  assert.equal(repliesOf(next), '');
+  await story.world.pass(100);
+  assert.equal(repliesOf(next), 'jobs a');
+  await story.world.pass(300);
+  await send(story, leader, `RPUSH ${KEY} b`, 100);
+  assert.equal(repliesOf(stalled), 'jobs b');
+});
+
+test('a waiter at a former leader takes nothing there, and follows its key', async () => {
+  const { story, leader, follower } = await startRing('former leader');
+  const waiter = await send(story, leader, `BLPOP ${KEY} 0`);
+  const cut = story.cutOff(leader);
+  assert.equal(repliesOf(await send(story, follower, `RPUSH ${KEY} a b`, 2500)), '2');
+  assert.equal(repliesOf(waiter), '');
+  cut.heal();
+  await story.until(() => waiter.received.length > 0, 5000);
+  assert.equal(repliesOf(waiter), 'jobs a');
+  assert.equal(repliesOf(await send(story, follower, `LRANGE ${KEY} 0 -1`, 500)), 'b');
+});
