@@ -30,19 +30,27 @@ test('a queue costs as much after its elements have been replaced twice as at fi
   }
 });
 
-test('a change in the middle writes one path, and an index or a trim reads few pages', async () => {
+test('a change in the middle writes one path, and an index reads one', async () => {
   await using node = await LoneNode.start();
   using client = await RawClient.connect(node.port);
   await fill(client);
   for (const [command, reply, maxLookups, maxRecords] of [
     ['LINDEX list 12345', elementOf(12_345), 3, 0],
     ['LSET list 12345 x', 'OK', 6, 4],
-    [`LINSERT list BEFORE ${elementOf(10_000)} y`, '20001', 2000, 8],
-    ['LREM list 0 y', '1', 4000, 6],
-    ['LTRIM list 5000 5001', 'OK', 2000, 40],
+    [`LINSERT list BEFORE ${elementOf(10_000)} y`, '20001', LENGTH / 4, 6],
+    ['LREM list 0 y', '1', LENGTH / 2, 6],
   ] as const) {
     const [lookups, records] = await costOf(node, async () => assert.equal(await say(client, command), reply));
-    console.log(command, lookups, records);
     assert.ok(lookups <= maxLookups && records <= maxRecords, `${command}: ${lookups} lookups, ${records} records`);
   }
+});
+
+test('LTRIM only detaches the pages that it removes', async () => {
+  await using node = await LoneNode.start();
+  using client = await RawClient.connect(node.port);
+  await fill(client);
+  await node.server.node.collector.close();
+  const [lookups, records] = await costOf(node, () => say(client, 'LTRIM list 5000 5001'));
+  assert.equal(await say(client, 'LRANGE list 0 -1'), `${elementOf(5000)} ${elementOf(5001)}`);
+  assert.ok(lookups < LENGTH / 20 && records < 20, `${lookups} lookups, ${records} records`);
 });

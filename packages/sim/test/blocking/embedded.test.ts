@@ -1,0 +1,50 @@
+/** Blocking commands without a connection, as the library runs them on an embedded node. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { EmbeddedCommands } from '@torc/commands/embedded/embedded-commands';
+import { compose } from '@torc/node/compose';
+import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { SimClock } from '../../src/clock.ts';
+import { textOf } from '../../src/cluster/buckets.ts';
+import { SimDisk } from '../../src/disk/disk.ts';
+import { SimProbe } from '../../src/probe.ts';
+import { SimRandom } from '../../src/random.ts';
+import { enginePorts } from '../../src/runs/engine-setting.ts';
+import { Scheduler } from '../../src/scheduler.ts';
+import { SimScriptWorkers } from '../../src/script-workers.ts';
+
+const ENGINE = { ...DEFAULT_NODE_OPTIONS.engine, segmentBytes: 256 * 1024, reserveBytes: 64 * 1024 };
+
+function shown(reply: Reply): string {
+  if (reply instanceof ErrorReply) return reply.text;
+  if (reply instanceof Uint8Array) return textOf(reply);
+  return Array.isArray(reply) ? reply.map(shown).join(' ') : JSON.stringify(reply);
+}
+
+test('a call waits until a push, its timeout, its abort, or the end of the node', async () => {
+  const [scheduler, random] = [new Scheduler(), new SimRandom('embedded')];
+  const clock = new SimClock(scheduler, { wallStartMs: 1_800_000_000_000 });
+  const disk = new SimDisk({ clock, random: random.fork('disk') });
+  const ports = enginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
+  const listeners: EmbeddedCommands[] = [];
+  const durable = (batch: number): void => listeners[0]?.batches.durable(batch);
+  const listener = { durable, refused: () => assert.fail('refused'), stopped: assert.fail };
+  const node = await scheduler.settle(compose(ports, listener, { ...DEFAULT_NODE_OPTIONS, engine: ENGINE }));
+  const commands = new EmbeddedCommands(node, ports, new SimScriptWorkers(clock, random));
+  listeners.push(commands);
+  const aborts: (() => void)[] = [];
+  const ask = async (line: string): Promise<string> => {
+    const caller = { leftMs: 60_000, mayHaveBegun: false, check() {}, whenCut: (cut: () => void) => aborts.push(cut) };
+    return shown(await commands.ask(line.split(' '), 0, 'quorum', caller));
+  };
+
+  const [aborted, served, stopped] = [ask('BLPOP list 0'), ask('BLPOP list 0'), ask('BLPOP list 0')];
+  const beganMs = scheduler.nowMs();
+  assert.equal(await scheduler.settle(ask('BLPOP list 2.5')), 'null');
+  assert.equal(Math.round(scheduler.nowMs() - beganMs), 2500);
+  aborts[0]?.();
+  assert.deepEqual(await scheduler.settle(Promise.all([ask('RPUSH list a'), aborted, served])), ['1', 'null', 'list a']);
+  await scheduler.settle(node.close());
+  assert.match(await stopped, /^UNAVAILABLE the node is stopping/);
+});
