@@ -4,11 +4,11 @@
  * derived from the entries.
  */
 import type { ByteRange } from '@torc/base/byte-range';
+import type { CollectionType } from '@torc/base/record/value-type';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import type { EngineKey } from '@torc/storage/key';
 import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
-import type { CommandArgs } from './args.ts';
-import type { Blocking } from './blocking/blocking.ts';
+import type { CommandArgs, Words } from './args.ts';
 import type { Call, CommandServer } from './call.ts';
 import type { Render } from './render.ts';
 import type { RingAccess } from './ring-access.ts';
@@ -160,6 +160,42 @@ export interface Forwarder {
   readonly sink: ReplySink;
   /** Returns the error reply that redirects the client to another node, or `undefined` to forward the command. */
   readonly redirect: ((command: Command) => string | undefined) | undefined;
+}
+
+/**
+ * Declares how a command blocks (`docs/internals/blocking.md`).
+ *
+ * The command's `run` never waits. It validates all arguments, and takes what is there. If there is nothing, it replies
+ * with a null, which is also the whole behaviour inside MULTI and scripts. Elsewhere a null makes the client wait, and
+ * `run` is called again whenever a key may be ready.
+ */
+export interface Blocking {
+  readonly type: CollectionType;
+  /**
+   * Returns the timeout in ms, 0 for none, or `undefined` if this call does not block. For invalid arguments it may
+   * return anything or throw `CommandAborted`, because `run` reports them.
+   */
+  timeoutMs(args: CommandArgs): number | undefined;
+  /** Returns the indexes of the keys to wait for. Default: all keys. */
+  keys?(args: CommandArgs): readonly number[];
+  /**
+   * Returns the same call for only the key in argument `arg`. With this function, the keys of a blocking call may be in
+   * different slots.
+   */
+  forKey?(args: CommandArgs, arg: number): Words;
+  /** Whether the reply is an array or map with an item for each ready key, instead of a pop from the first one. */
+  readonly readsAllKeys?: boolean;
+  /**
+   * Returns whether `run` would now reply with something other than a null because of the key in argument `arg`. It
+   * must not write or reply. An exception counts as true. All clients for which it is true are woken. Default: one
+   * client is woken for each entry in the collection's first tree.
+   */
+  isReady?(call: Call, arg: number): boolean;
+  /**
+   * Returns arguments to use from now on, or `undefined` to keep them. It is called once, at the keys' leader, in the
+   * turn in which `run` first found nothing. It must not write or reply. XREAD replaces `$` with the last ID.
+   */
+  resolve?(call: Call): Words | undefined;
 }
 
 /** The functions that execute a command. */

@@ -2,10 +2,9 @@
 import type { Interest } from '@torc/node/blocking/waiters';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import type { Command } from '../command.ts';
+import type { Blocking, Command } from '../command.ts';
 import { CommandAborted, failureText } from '../errors.ts';
 import { keyArguments, keyAt } from '../table/keys.ts';
-import type { Blocking } from './blocking.ts';
 
 export interface BlockingCommand extends Command {
   readonly blocking: Blocking;

@@ -71,7 +71,7 @@ function blockingPopRow(name: string, end: ListEnd): Row {
     flags: ['noscript', 'blocking'],
     keySpecs: [{ flags: TAKES, last: -2 }],
     categories: ['list', 'blocking'],
-  blocking: blocksOnKeys(LIST),
+    blocking: blocksOnKeys(LIST),
     run(call): void {
       const { args, reply } = call;
       timeoutAt(args, args.count - 1);

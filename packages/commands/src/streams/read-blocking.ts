@@ -1,7 +1,8 @@
 /** The parts of a blocking declaration that XREAD and XREADGROUP share. */
 import { STREAM } from '@torc/base/record/value-type';
 import type { Words } from '../args.ts';
-import { type Blocking, wordsOf } from '../blocking/blocking.ts';
+import { wordsOf } from '../blocking/blocking.ts';
+import type { Blocking } from '../command.ts';
 import type { Call } from '../call.ts';
 import { parseReadOptions, type ReadOptions } from './read-options.ts';
 

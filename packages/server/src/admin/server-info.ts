@@ -109,7 +109,13 @@ export interface ServerInfo extends CommandServer, Clients {
   clients(): readonly ClientFacts[];
 }
 
-type Count = 'blockedClients' | 'totalConnections' | 'refusedConnections' | 'brokenInput' | 'totalCommands' | 'overloaded';
+type Count =
+  | 'blockedClients'
+  | 'totalConnections'
+  | 'refusedConnections'
+  | 'brokenInput'
+  | 'totalCommands'
+  | 'overloaded';
 
 export function countsAtStart(): Pick<ServerInfo, Count> {
   return {

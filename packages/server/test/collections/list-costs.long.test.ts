@@ -15,7 +15,10 @@ async function costOf({ server: { node } }: LoneNode, work: () => Promise<unknow
 }
 
 async function fill(client: RawClient): Promise<void> {
-  assert.equal(await client.command('RPUSH', 'list', ...Array.from({ length: LENGTH }, (_, n) => elementOf(n))), LENGTH);
+  assert.equal(
+    await client.command('RPUSH', 'list', ...Array.from({ length: LENGTH }, (_, n) => elementOf(n))),
+    LENGTH,
+  );
 }
 
 test('a queue costs as much after its elements have been replaced twice as at first', async () => {

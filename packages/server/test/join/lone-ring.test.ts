@@ -91,6 +91,15 @@ class World {
     this.#enter(server, begin());
   }
 
+  /** Sends a command on a new connection. The returned array will hold its reply. */
+  send(command: string): string[] {
+    const replies: string[] = [];
+    const socket = new FakeSocket({ highWaterMark: 65_536, onSent: (bytes) => replies.push(bytes.toString()) });
+    this.#server?.accept(socket.asSocket());
+    socket.push(Buffer.from(`${command}\r\n`));
+    return replies;
+  }
+
   cutPower(): void {
     this.#lives += 1;
     this.#server = undefined;
@@ -148,6 +157,18 @@ test('its client gets every reply, after a short wait', async () => {
   );
   // The client waits for about one lease period, as after any start.
   assert.ok(world.longestMs < 120, `${world.longestMs} ms`);
+});
+
+test('a client that is blocked on keys in several slots goes on waiting', async () => {
+  const world = new World(2);
+  await world.start();
+  const replies = world.send('BLPOP a b c 0');
+  await world.scheduler.runFor(50);
+  await world.scheduler.settle(world.becomeRing());
+  await world.scheduler.runFor(300);
+  world.send('RPUSH c x');
+  await world.scheduler.runFor(1000);
+  assert.deepEqual(replies, ['*2\r\n$1\r\nc\r\n$1\r\nx\r\n']);
 });
 
 test('no acknowledged write is lost, whenever the power goes', async () => {

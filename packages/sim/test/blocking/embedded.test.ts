@@ -1,7 +1,9 @@
 /** Blocking commands without a connection, as the library runs them on an embedded node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { DecodedReply } from '@torc/commands/embedded/decoded-reply';
 import { EmbeddedCommands } from '@torc/commands/embedded/embedded-commands';
+import { startEmbeddedHost } from '@torc/commands/embedded/embedded-host';
 import { compose } from '@torc/node/compose';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
@@ -27,12 +29,16 @@ test('a call waits until a push, its timeout, its abort, or the end of the node'
   const clock = new SimClock(scheduler, { wallStartMs: 1_800_000_000_000 });
   const disk = new SimDisk({ clock, random: random.fork('disk') });
   const ports = enginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
-  const listeners: EmbeddedCommands[] = [];
-  const durable = (batch: number): void => listeners[0]?.batches.durable(batch);
-  const listener = { durable, refused: () => assert.fail('refused'), stopped: assert.fail };
+  let durable = (_batch: number): void => {};
+  const listener = {
+    durable: (batch: number) => durable(batch),
+    refused: () => assert.fail('refused'),
+    stopped: assert.fail,
+  };
   const node = await scheduler.settle(compose(ports, listener, { ...DEFAULT_NODE_OPTIONS, engine: ENGINE }));
-  const commands = new EmbeddedCommands(node, ports, new SimScriptWorkers(clock, random));
-  listeners.push(commands);
+  const host = startEmbeddedHost(node, ports, new SimScriptWorkers(clock, random));
+  const commands = new EmbeddedCommands(host, new DecodedReply());
+  durable = (batch) => host.batches.durable(batch);
   const aborts: (() => void)[] = [];
   const ask = async (line: string): Promise<string> => {
     const caller = { leftMs: 60_000, mayHaveBegun: false, check() {}, whenCut: (cut: () => void) => aborts.push(cut) };
@@ -44,7 +50,11 @@ test('a call waits until a push, its timeout, its abort, or the end of the node'
   assert.equal(await scheduler.settle(ask('BLPOP list 2.5')), 'null');
   assert.equal(Math.round(scheduler.nowMs() - beganMs), 2500);
   aborts[0]?.();
-  assert.deepEqual(await scheduler.settle(Promise.all([ask('RPUSH list a'), aborted, served])), ['1', 'null', 'list a']);
+  assert.deepEqual(await scheduler.settle(Promise.all([ask('RPUSH list a'), aborted, served])), [
+    '1',
+    'null',
+    'list a',
+  ]);
   await scheduler.settle(node.close());
   assert.match(await stopped, /^UNAVAILABLE the node is stopping/);
 });

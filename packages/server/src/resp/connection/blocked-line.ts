@@ -13,20 +13,30 @@ export interface BlockedListener {
   written(isRead: boolean, hasWaited: boolean): void;
 }
 
+interface Host {
+  readonly mostWaitingBytes: number;
+  underWay(more: number): void;
+}
+
 export class BlockedLine {
   /** Whether a blocking command has no reply yet. The connection's later commands must wait. */
   isOn = false;
   /** Whether that command has found nothing at first. */
   isWaiting = false;
   readonly #call: AdminCall;
-  readonly #host: { underWay(more: number): void };
+  readonly #host: Host;
   readonly #listener: BlockedListener;
   #blocked: BlockedCall | undefined;
 
-  constructor(call: AdminCall, host: { underWay(more: number): void }, listener: BlockedListener) {
+  constructor(call: AdminCall, host: Host, listener: BlockedListener) {
     this.#call = call;
     this.#host = host;
     this.#listener = listener;
+  }
+
+  /** The socket is read until more input than this is buffered. */
+  get readAheadBytes(): number {
+    return this.isWaiting ? this.#host.mostWaitingBytes - 1 : 0;
   }
 
   start(command: BlockingCommand, timeoutMs: number): void {
