@@ -20,7 +20,7 @@ function patched(base: TorcRecord, encoded: Uint8Array): Uint8Array | undefined 
   if (!patch.fits(wordsOf(record), 0, record.length)) return undefined;
   const room = new Uint8Array(patch.peakBytes + 2 * GUARD_BYTES).fill(0xee);
   room.set(record, GUARD_BYTES);
-  patch.applyTo(wordsOf(room), GUARD_BYTES);
+  patch.applyTo(room, wordsOf(room), GUARD_BYTES);
   assert.ok([...room.subarray(0, GUARD_BYTES), ...room.subarray(-GUARD_BYTES)].every((byte) => byte === 0xee));
   return room.slice(GUARD_BYTES, GUARD_BYTES + patch.sizeBytes);
 }
