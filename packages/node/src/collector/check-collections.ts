@@ -128,7 +128,7 @@ class Check implements PageReader {
     for (;;) {
       const code = move();
       if (code !== NEEDS_DISK) return code === AT_ENTRY;
-      this.#records.provide(cursor);
+      if (cursor.wants !== undefined) this.#records.provide(cursor);
     }
   }
 }

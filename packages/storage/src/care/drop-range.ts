@@ -127,8 +127,8 @@ async function dropFromTables(engine: Engine, cursor: Cursor, range: KeyRange, r
  */
 function mayHaveNewer({ parts: { memtables, shelf } }: Engine, range: KeyRange, rank: number): boolean {
   if (shelf.current.runs.some((run) => run.rank > rank)) return true;
-  return [memtables.active, ...memtables.frozen].some(({ memtable, order }) => {
-    const cursor = new BoundedCursor(new MemtableCursor(memtable, order), range, []);
+  return [memtables.active, ...memtables.frozen].some(({ memtable }) => {
+    const cursor = new BoundedCursor(new MemtableCursor(memtable), range, []);
     return cursor.seek(range.from, 0, range.from.length) === AT_ENTRY;
   });
 }

@@ -1,18 +1,16 @@
 /**
- * Tracks which databases (buckets) have keys in a memtable, and where those keys lie on the hash ring. The ring is
- * divided into 256 equal ranges, called parts.
- *
- * A memtable is unsorted, and a cursor sorts it one part at a time. With this information, the cursor sorts only the
- * parts in which its database has keys. Without it, a seek past a large database would sort the whole memtable to find
- * the next entry.
+ * Lists a memtable's keys by database (bucket) and by part. The hash ring is divided into 256 equal ranges, called
+ * parts. A cursor sorts only the parts that it enters, so a seek does not sort the whole memtable.
  */
+import type { Arena } from './arena.ts';
+import { PartKeys } from './part-keys.ts';
+
 const PART_BITS = 8;
 
-/**
- * A memtable is sorted in pieces, one for each of this many equal ranges ("parts") of the hash ring. Part n holds the
- * keys whose ring position has n as its first byte.
- */
+/** Part n holds the keys whose ring position has n as its first byte. */
 export const MEMTABLE_PARTS: number = 1 << PART_BITS;
+
+type Parts = (PartKeys | undefined)[];
 
 export class BucketParts {
   /**
@@ -20,23 +18,29 @@ export class BucketParts {
    * creates a new array instead of modifying this one.
    */
   buckets: readonly number[] = [];
-  readonly #parts = new Map<number, Uint8Array>();
+  readonly #arena: Arena;
+  readonly #parts = new Map<number, Parts>();
   #lastBucket = -1;
-  #last: Uint8Array = new Uint8Array(0);
+  #last: Parts = [];
 
-  add(bucket: number, position: number): void {
-    if (bucket !== this.#lastBucket) this.#turnTo(bucket);
-    this.#last[position >>> (32 - PART_BITS)] = 1;
+  constructor(arena: Arena) {
+    this.#arena = arena;
   }
 
-  has(bucket: number, part: number): boolean {
-    return this.#parts.get(bucket)?.[part] === 1;
+  /** Returns the keys of the part that contains a position. The part is created if necessary. */
+  at(bucket: number, position: number): PartKeys {
+    if (bucket !== this.#lastBucket) this.#turnTo(bucket);
+    return (this.#last[position >>> (32 - PART_BITS)] ??= new PartKeys(this.#arena));
+  }
+
+  get(bucket: number, part: number): PartKeys | undefined {
+    return this.#parts.get(bucket)?.[part];
   }
 
   #turnTo(bucket: number): void {
     let parts = this.#parts.get(bucket);
     if (parts === undefined) {
-      parts = new Uint8Array(MEMTABLE_PARTS);
+      parts = Array.from({ length: MEMTABLE_PARTS }, () => undefined);
       this.#parts.set(bucket, parts);
       this.buckets = [...this.buckets, bucket].sort((a, b) => a - b);
     }

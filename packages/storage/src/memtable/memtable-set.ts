@@ -10,7 +10,6 @@
 import { assert } from '@torc/base/assert';
 import type { ChunkPool } from './chunk-pool.ts';
 import { Memtable } from './memtable.ts';
-import { MemtableOrder } from './memtable-cursor.ts';
 
 /**
  * A copy of the engine's persisted variables and key counts, taken when a memtable is frozen. Freezing also starts a
@@ -33,7 +32,6 @@ export interface FrozenAt {
 
 export class HeldMemtable {
   readonly memtable: Memtable;
-  readonly order: MemtableOrder;
   frozenAt: FrozenAt | undefined;
   /**
    * Locates this memtable's data among the sorted runs of SSTables, after it has been flushed. Sorted runs are numbered
@@ -46,7 +44,6 @@ export class HeldMemtable {
 
   constructor(memtable: Memtable) {
     this.memtable = memtable;
-    this.order = new MemtableOrder(memtable);
   }
 
   pin(): void {

@@ -4,7 +4,7 @@
  *
  * The index is sharded into 64 hash tables, which keeps each rehash short. With more shards, the headers of the hash
  * tables would not fit in the L1 cache. The top bits of a key's position on the hash ring select its shard. For scans,
- * each shard's keys are divided into four ranges that are sorted separately. The hash function has a secret seed
+ * the keys are also listed by part (`bucket-parts.ts`). The hash function has a secret seed
  * (`key-hash.ts`), so clients cannot construct collisions.
  *
  * Invariants:
@@ -27,13 +27,14 @@ import { keyHash } from '../key-hash.ts';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
 import { Arena, chunkOf, offsetOf, paddedBytes, prefetch } from './arena.ts';
 import { BatchUndo, type Undoable } from './batch-undo.ts';
-import { BucketParts, MEMTABLE_PARTS } from './bucket-parts.ts';
+import { BucketParts } from './bucket-parts.ts';
 import type { ChunkPool } from './chunk-pool.ts';
 import {
   DEAD_BIT,
   ENTRY_HEAD_BYTES,
   entryBytes,
   entryHasKey,
+  entryIsDead,
   entryRoomBytes,
   KEY_LENGTH_MASK,
   ROOM_UNIT_BYTES,
@@ -68,7 +69,7 @@ export class Memtable implements Undoable {
    * restores it from the commit log, which must then contain every write to this memtable.
    */
   savesReplaced = true;
-  readonly filled: BucketParts = new BucketParts();
+  readonly filled: BucketParts;
   readonly expiries: ChunkExpiries = new ChunkExpiries();
   readonly #arena: Arena;
   readonly #tables: RefTable[] = [];
@@ -90,6 +91,7 @@ export class Memtable implements Undoable {
     this.#key0 = hashKey0;
     this.#key1 = hashKey1;
     this.#arena = new Arena(pool);
+    this.filled = new BucketParts(this.#arena);
     for (let i = 0; i < 1 << TABLE_BITS; i += 1) this.#tables.push(new RefTable(pool.spareTables));
   }
 
@@ -123,27 +125,9 @@ export class Memtable implements Undoable {
     return this.#tables;
   }
 
-  /**
-   * Returns the shard of the memtable's hash index that covers one range of the hash ring. The ring is divided into 256
-   * equal ranges, and `part` is the number of the range. As long as the shard is unmodified, the set of entries in that
-   * range is unchanged.
-   */
-  tableOfPart(part: number): RefTable {
-    return this.#tables[Math.floor((part * this.#tables.length) / MEMTABLE_PARTS)] as RefTable;
-  }
-
-  /**
-   * Returns the address of the newest entry of each key in hash ring range number `part`, unsorted. The ring is divided
-   * into 256 such ranges.
-   */
-  partRefs(part: number): Uint32Array {
-    const refs = this.tableOfPart(part).refs();
-    let count = 0;
-    // A shard covers several ranges of the hash ring, so filter its entries for the requested range. A stored key
-    // starts with a 2-byte database number, followed by its ring position. The first byte of that position is the range
-    // number.
-    for (const ref of refs) if (this.bytesOf(ref)[this.keyAt(ref) + 2] === part) refs[count++] = ref;
-    return refs.slice(0, count);
+  /** Returns the newest entry of the key that the entry at `ref` has, or 0 if all its writes were undone. */
+  newestOf(ref: number): number {
+    return entryIsDead(this.bytesOf(ref), offsetOf(ref)) ? this.find(this.keyOf(ref, this.#scratch)) : ref;
   }
 
   /** Returns the arena address (ref) of the key's newest entry, or 0 if there is none. */
@@ -284,7 +268,7 @@ export class Memtable implements Undoable {
     if (found === 0) {
       table.insert(this.hashOf(key), ref);
       this.#count += 1;
-      this.filled.add(key.bucket, key.position);
+      this.filled.at(key.bucket, key.position).add(ref);
       return;
     }
     table.replace(table.placeOf(this.hashOf(key), found), ref);
@@ -342,6 +326,7 @@ export class Memtable implements Undoable {
     if (old === 0) {
       table.remove(at);
       this.#count -= 1;
+      this.filled.at(key.bucket, key.position).removeLast();
     } else {
       table.replace(at, old);
       this.#markDead(old, false);

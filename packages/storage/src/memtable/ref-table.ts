@@ -34,7 +34,6 @@ export class RefTable {
   #pairs: Uint32Array = NOTHING;
   #mask = 0;
   #count = 0;
-  #changes = 0;
   readonly #spares: Uint32Array[];
 
   /**
@@ -53,11 +52,6 @@ export class RefTable {
     const capacity = this.#mask + 1;
     const isFit = capacity >= SPARE_CAPACITY && this.#count > capacity / 4;
     if (isFit && this.#spares.length < MAX_SPARES) this.#spares.push(this.#pairs);
-  }
-
-  /** A modification counter, used to invalidate cached sort orders. */
-  get changes(): number {
-    return this.#changes;
   }
 
   get count(): number {
@@ -101,7 +95,6 @@ export class RefTable {
 
   replace(at: number, ref: number): void {
     this.#pairs[at * 2 + 1] = ref;
-    this.#changes += 1;
   }
 
   /** Inserts a key's hash and the address (ref) of its memtable entry. This pair must not be in the hash table yet. */
@@ -109,7 +102,6 @@ export class RefTable {
     if (this.#count + 1 > (this.#mask + 1) * MAX_FILL) this.#grow();
     this.#put(hash, ref);
     this.#count += 1;
-    this.#changes += 1;
   }
 
   /**
@@ -135,7 +127,6 @@ export class RefTable {
     pairs[hole * 2] = 0;
     pairs[hole * 2 + 1] = 0;
     this.#count -= 1;
-    this.#changes += 1;
   }
 
   /** Returns the addresses (refs) of all memtable entries in this hash table, unsorted. */

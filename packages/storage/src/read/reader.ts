@@ -203,7 +203,8 @@ export class Reader {
   async provide(cursor: Cursor): Promise<void> {
     this.#requireOpen();
     const { blocks } = this.#parts;
-    const want = cursor.wants as BlockWant;
+    const want = cursor.wants;
+    if (want === undefined) return new Promise((resolve) => this.#clock.onTurnEnd(resolve));
     cursor.provide(blocks.mayBlock ? blocks.loadToHold(want) : await blocks.loadLater(want));
   }
 

@@ -87,12 +87,12 @@ export class Snapshot {
   cursor(range: KeyRange = EVERYTHING, blocks: BlockSource = this.#parts.blocks): Cursor {
     assert(!this.#isClosed, 'a snapshot was read after it was closed');
     const runs = this.#version.runs.map((run) => runCursor(run, this.#parts, blocks, this.#skipsMoved));
-    return new BoundedCursor(new MergeCursor([...this.#inMemory(), ...runs]), range, []);
+    return new BoundedCursor(new MergeCursor([...this.#inMemory(true), ...runs]), range, []);
   }
 
   /** Like `cursor`, but covers only the memtables, so it never needs the disk. */
   memoryCursor(range: KeyRange): Cursor {
-    return new BoundedCursor(new MergeCursor(this.#inMemory()), range, []);
+    return new BoundedCursor(new MergeCursor(this.#inMemory(false)), range, []);
   }
 
   /** The sorted runs of tables that this snapshot reads, newest first. */
@@ -108,9 +108,9 @@ export class Snapshot {
     this.#closed();
   }
 
-  #inMemory(): Cursor[] {
+  #inMemory(mayPause: boolean): Cursor[] {
     return this.#memtables.map(
-      ({ memtable, order }) => new MemtableCursor(memtable, order, memtable === this.active.memtable ? this.batch : -1),
+      ({ memtable }) => new MemtableCursor(memtable, memtable === this.active.memtable ? this.batch : -1, mayPause),
     );
   }
 }
@@ -122,7 +122,7 @@ export class Snapshot {
 export function currentCursor(parts: EngineParts, range: KeyRange): Cursor {
   const { memtables, shelf } = parts;
   const sources = [memtables.active, ...memtables.frozen].map(
-    ({ memtable, order }) => new MemtableCursor(memtable, order),
+    ({ memtable }) => new MemtableCursor(memtable),
   );
   const runs = shelf.current.runs.map((run) => runCursor(run, parts, parts.blocks, false));
   return new BoundedCursor(new MergeCursor([...sources, ...runs]), range, []);

@@ -1,24 +1,89 @@
-/** A cursor sorts only the parts of a memtable in which it finds something. */
+/** A cursor sorts only the parts of a memtable that it enters, only their new keys, and in slices. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
-import { AT_ENTRY } from '../../src/cursor.ts';
-import { bucketAt, EngineKey } from '../../src/key.ts';
+import { AT_ENTRY, type CursorCode, NEEDS_DISK } from '../../src/cursor.ts';
+import { bucketAt, EngineKey, KEY_PREFIX_BYTES } from '../../src/key.ts';
 import { ChunkPool } from '../../src/memtable/chunk-pool.ts';
-import { MemtableCursor, MemtableOrder } from '../../src/memtable/memtable-cursor.ts';
+import { MemtableCursor } from '../../src/memtable/memtable-cursor.ts';
 import { Memtable } from '../../src/memtable/memtable.ts';
+import type { PartKeys } from '../../src/memtable/part-keys.ts';
 
-test('a seek into an empty bucket does not sort the parts of a large one', (t) => {
+const FIRST = new Uint8Array(0);
+
+function write(memtable: Memtable, bucket: number, name: string, batch = 1): PartKeys {
+  const key = new EngineKey().aim(bucket, asciiBytes(name), 0, name.length);
+  const found = memtable.find(key);
+  memtable.publish(memtable.stage(key, found, 40, batch, false), key, found, batch);
+  return memtable.filled.at(bucket, key.position);
+}
+
+function tagged(count: number): { memtable: Memtable; names: string[]; part: PartKeys } {
   const memtable = new Memtable(1, 2, new ChunkPool());
-  const write = (bucket: number, name: string): void => {
-    const key = new EngineKey().aim(bucket, asciiBytes(name), 0, name.length);
-    memtable.publish(memtable.stage(key, 0, 8, 1, false), key, 0, 1);
+  const names = Array.from({ length: count }, (_, n) => `{tag}${(n * 7919) % 100_003}`);
+  const [part] = names.map((name) => write(memtable, 1, name));
+  return { memtable, names: names.sort(), part: part as PartKeys };
+}
+
+/** Returns the keys from the start. `paused` is called whenever the cursor has paused. */
+function namesOf(cursor: MemtableCursor, paused: () => void = () => assert.fail('the cursor paused')): string[] {
+  const settle = (move: () => CursorCode): boolean => {
+    for (let code = move(); ; code = move()) {
+      if (code !== NEEDS_DISK) return code === AT_ENTRY;
+      paused();
+    }
   };
-  for (let n = 0; n < 3000; n += 1) write(0, `key ${n}`);
-  write(9, 'foo');
-  const sorted = t.mock.method(memtable, 'partRefs');
-  const cursor = new MemtableCursor(memtable, new MemtableOrder(memtable));
+  const names = [];
+  for (let more = settle(() => cursor.seek(FIRST, 0, 0)); more; more = settle(() => cursor.next())) {
+    names.push(String.fromCharCode(...cursor.keyBytes.subarray(cursor.keyStart + KEY_PREFIX_BYTES, cursor.keyEnd)));
+  }
+  return names;
+}
+
+test('a seek into an empty bucket does not sort the parts of a large one', () => {
+  const memtable = new Memtable(1, 2, new ChunkPool());
+  const parts = Array.from({ length: 3000 }, (_, n) => write(memtable, 0, `key ${n}`));
+  write(memtable, 9, 'foo');
+  const cursor = new MemtableCursor(memtable);
   assert.equal(cursor.seek(Uint8Array.of(0, 1), 0, 2), AT_ENTRY);
   assert.equal(bucketAt(cursor.keyBytes, cursor.keyStart), 9);
-  assert.equal(sorted.mock.callCount(), 1);
+  assert.ok(parts.every(({ sorted }) => sorted.length === 0));
+});
+
+test('a seek after new keys compares only those, and none after an overwrite', () => {
+  const { memtable, names, part } = tagged(10_000);
+  assert.deepEqual(namesOf(new MemtableCursor(memtable)), names);
+  const before = part.comparisons;
+  write(memtable, 1, names[5] as string);
+  namesOf(new MemtableCursor(memtable));
+  assert.equal(part.comparisons, before);
+  const added = ['{tag}', '{tag}5x', '{tag}z'];
+  for (const name of added) write(memtable, 1, name);
+  assert.deepEqual(namesOf(new MemtableCursor(memtable)), [...names, ...added].sort());
+  assert.ok(part.comparisons - before < 100, `${part.comparisons - before} comparisons`);
+});
+
+for (const earlier of [[], ['earlier']]) {
+  test(`a large part is sorted in slices while it keeps growing, after ${earlier.length} keys of other parts`, () => {
+    const { memtable, names, part } = tagged(12_000);
+    for (const name of earlier) write(memtable, 0, name);
+    let [pauses, before] = [0, 0];
+    const found = namesOf(new MemtableCursor(memtable, 1, true), () => {
+      assert.ok(part.comparisons - before < 22_000 && pauses < 30, `${part.comparisons - before} comparisons`);
+      [pauses, before] = [pauses + 1, part.comparisons];
+      for (let n = 0; n < 1500; n += 1) write(memtable, 1, `{tag}later ${pauses} ${n}`, 2);
+    });
+    assert.deepEqual(found, [...earlier, ...names]);
+    assert.ok(pauses > 2);
+  });
+}
+
+test('a key that is undone during a sort and written again appears once', () => {
+  const { memtable, names } = tagged(6000);
+  write(memtable, 1, '{tag}z', 2);
+  assert.equal(new MemtableCursor(memtable, -1, true).seek(FIRST, 0, 0), NEEDS_DISK);
+  memtable.undoBatch(2);
+  write(memtable, 1, '{tag}y', 3);
+  write(memtable, 1, '{tag}z', 3);
+  assert.deepEqual(namesOf(new MemtableCursor(memtable)), [...names, '{tag}y', '{tag}z']);
 });

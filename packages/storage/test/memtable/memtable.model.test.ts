@@ -10,7 +10,7 @@ import { SimRandom } from '@torc/sim/random';
 import { AT_END, AT_ENTRY, type CursorCode } from '../../src/cursor.ts';
 import { EngineKey, writeKeyPrefix } from '../../src/key.ts';
 import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
-import { MemtableCursor, MemtableOrder } from '../../src/memtable/memtable-cursor.ts';
+import { MemtableCursor } from '../../src/memtable/memtable-cursor.ts';
 import { Memtable } from '../../src/memtable/memtable.ts';
 import { keyOf } from '../support/world.ts';
 
@@ -51,7 +51,6 @@ interface Open {
 class Run {
   readonly #random: SimRandom;
   readonly #table = new Memtable(11, 22, new ChunkPool());
-  readonly #order: MemtableOrder;
   #model: Model = new Map();
   #durable: Model = new Map();
   #snapshots: Open[] = [];
@@ -63,7 +62,6 @@ class Run {
     this.#random = new SimRandom(seed);
     // In some runs, the low 32 bits of the batch number wrap around.
     this.#batch = this.#random.pick([1, 2 ** 32 - 40, 2 ** 31 - 40]);
-    this.#order = new MemtableOrder(this.#table);
   }
 
   go(steps: number): void {
@@ -128,7 +126,7 @@ class Run {
     if (this.#snapshots.length === 3) return;
     this.#commit();
     const batch = this.#batch - 1;
-    const cursor = new MemtableCursor(this.#table, this.#order, batch);
+    const cursor = new MemtableCursor(this.#table, batch);
     this.#snapshots.push({ batch, shown: sorted(this.#model), cursor, at: -1 });
     this.#protect();
   }
@@ -161,7 +159,7 @@ class Run {
   }
 
   #walk(batch: number, shown: readonly Held[], seeks: number): void {
-    const cursor = new MemtableCursor(this.#table, this.#order, batch);
+    const cursor = new MemtableCursor(this.#table, batch);
     assert.equal(cursor.next(), AT_END, 'a cursor that was not sought');
     for (let n = 0; n < seeks; n += 1) {
       const [code, at] = this.#seek(cursor, shown);
@@ -305,7 +303,7 @@ test('a key that is undone is gone when nothing was there, and its bucket shows 
   write(table, 1, RECORDS[0] as Uint8Array);
   table.undoBatch(1);
   assert.deepEqual([table.find(keyOf('k')), table.count], [0, 0]);
-  assert.equal(new MemtableCursor(table, new MemtableOrder(table)).seek(NO_KEY, 0, 0), AT_END);
+  assert.equal(new MemtableCursor(table).seek(NO_KEY, 0, 0), AT_END);
 });
 
 function overwrite(table: Memtable, key: Uint8Array, record: Uint8Array, batch: number, hash = -1): boolean {

@@ -64,8 +64,7 @@ export function keysOf(engine: Engine): string[] {
   let code = cursor.seek(start, 0, 0);
   for (;;) {
     while (code === 2) {
-      if (cursor.wants === undefined) throw new Error('a cursor that needs the disk says what it wants');
-      cursor.provide(engine.parts.blocks.loadNow(cursor.wants));
+      if (cursor.wants !== undefined) cursor.provide(engine.parts.blocks.loadNow(cursor.wants));
       code = keys.length === 0 ? cursor.seek(start, 0, 0) : cursor.next();
     }
     if (code === 0) break;
