@@ -69,23 +69,32 @@ export class MerkleTree {
   readonly #partitionBits: number;
   /** Maps each database number to the digests of its subtree, stored as two 32-bit words per tree node. */
   readonly #sums = new Map<number, Uint32Array>();
+  /** Maps each database number to the size of the keys and records in each of its leaves. */
+  readonly #leafBytes = new Map<number, Float64Array>();
 
   constructor(partitionBits: number) {
     assert(partitionBits + LEAF_BITS <= 32, 'a partition has a position for each leaf');
     this.#partitionBits = partitionBits;
   }
 
-  add(bucket: number, position: number, { low, high }: Digest): void {
+  add(bucket: number, position: number, { low, high }: Digest, sizeBytes = 0): void {
     let sums = this.#sums.get(bucket);
     if (sums === undefined) {
       sums = new Uint32Array(2 * NODES);
       this.#sums.set(bucket, sums);
+      this.#leafBytes.set(bucket, new Float64Array(LEAVES));
     }
     const leaf = (position << this.#partitionBits) >>> (32 - LEAF_BITS);
+    const leafBytes = this.#leafBytes.get(bucket) as Float64Array;
+    leafBytes[leaf] = (leafBytes[leaf] as number) + sizeBytes;
     for (let at = FIRST_LEAF + leaf; at >= 0; at = (at - 1) >> FAN_BITS) {
       sums[2 * at] = (sums[2 * at] as number) + low;
       sums[2 * at + 1] = (sums[2 * at + 1] as number) + high;
     }
+  }
+
+  bytesIn(leaf: number): number {
+    return this.#leafBytes.get(bucketOf(leaf))?.[(leaf % PER_BUCKET) - FIRST_LEAF] ?? 0;
   }
 
   /**

@@ -82,7 +82,7 @@ export class AntiEntropy {
     this.#catchUp = new CatchUpComparer(parts, this.#trees, () => parts.wake());
     this.#comparesOften = parts.node.ports.probe.cruel('trees-compared-often');
     this.#step = parts.random.uint32();
-    for (const kind of ['build-tree', 'open-tree', 'digest-keys'] as const) {
+    for (const kind of ['build-tree', 'open-tree', 'digest-keys', 'digest-ranges'] as const) {
       parts.peers.handlers.onRequest(kind, (from, request) => this.follower.serve(from, request));
     }
   }

@@ -7,7 +7,6 @@ import type { Comparison } from '@torc/cluster/replication/changes';
 import { ALL_DIFFERS } from '@torc/cluster/replication/protocol-context';
 import { FollowerQueues } from '../pacing/follower-queues.ts';
 import type { LeaderTrees, LeaderTreesParts } from './leader-trees.ts';
-import { rangesBelow } from './replica-parts.ts';
 
 /** Concurrent comparisons for each follower: enough to hide the round trips. */
 const MAX_AT_ONCE = 4;
@@ -40,9 +39,9 @@ export class CatchUpComparer {
     if (!this.#parts.peers.isConnected(follower) || this.#isSmall(partition)) return ALL_DIFFERS;
     const comparison: { differing: Comparison['differing'] } = { differing: undefined };
     this.#queues.add(follower, partition, async () => {
-      const [leaves] = await this.#trees.leaves(partition, [follower], 'copy');
-      comparison.differing = leaves === undefined ? 'all' : rangesBelow(leaves, this.#parts.partitions(), partition);
-      if (leaves !== undefined) this.#parts.node.ports.probe.reached('trees: a copy has only what differs');
+      const ranges = await this.#trees.rangesToCopy(partition, follower);
+      comparison.differing = ranges ?? 'all';
+      if (ranges !== undefined) this.#parts.node.ports.probe.reached('trees: a copy has only what differs');
       this.#onDone();
     });
     return comparison;

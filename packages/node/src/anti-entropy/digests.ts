@@ -1,5 +1,5 @@
 /**
- * Computes digests of a replica's records, as a Merkle tree or per key. Trees are built on demand, so they add no cost
+ * Computes digests of a replica's records, as a Merkle tree, per range or per key. Trees are built on demand, so they add no cost
  * to writes, and no stored tree can disagree with the records.
  *
  * Each call takes its snapshot synchronously, and reads it in time slices (`pacing/pacer.ts`). It resolves to
@@ -9,6 +9,7 @@ import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { KeyDigest, KeyDigests } from '@torc/cluster/merkle/key-differences';
 import { type Digest, type DigestKey, digestOf, MerkleTree } from '@torc/cluster/merkle/tree';
 import { isForgettable } from '@torc/storage/compaction/forget-rule';
+import type { Cursor } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
@@ -28,6 +29,15 @@ const STEP_BYTES = 256;
 
 /** Maximum total size of the keys in one list of per-key digests. The list is truncated at this size. */
 const LISTED_BYTES = 1024 * 1024;
+
+/** A range never begins at a longer key, which keeps the messages that name many ranges small. */
+const MAX_BOUND_BYTES = 256;
+
+/** Consecutive key ranges. Range n runs from `bounds[n]` up to `bounds[n + 1]`. */
+export interface Division {
+  readonly bounds: readonly Uint8Array[];
+  readonly digests: readonly Digest[];
+}
 
 /** The parameters of a Merkle tree comparison. The leader and the follower must use the same ones. */
 export interface Reading extends DigestKey {
@@ -52,8 +62,8 @@ export class Digests {
 
   async tree(ranges: readonly KeyRange[], partitionBits: number, reading: Reading): Promise<MerkleTree | undefined> {
     const tree = new MerkleTree(partitionBits);
-    const isRead = await this.#read(ranges, reading, ({ key }, digest) => {
-      tree.add(key.bucket, key.position, digest);
+    const isRead = await this.#read(ranges, reading, ({ cursor, key }, digest) => {
+      tree.add(key.bucket, key.position, digest, sizeAt(cursor));
       return true;
     });
     return isRead ? tree : undefined;
@@ -69,6 +79,42 @@ export class Digests {
       return !isCut;
     });
     return isRead ? { digests, isCut } : undefined;
+  }
+
+  /**
+   * Divides the keys from `from` to `to` into ranges with about `rangeBytes` of records. If one message cannot name
+   * them all, the last bound is below `to`.
+   */
+  async divide(from: Uint8Array, to: Uint8Array, rangeBytes: number, reading: Reading): Promise<Division | undefined> {
+    const bounds = [from];
+    const digests = [new DigestSum()];
+    let sizeBytes = 0;
+    const isRead = await this.#read([{ from, to }], reading, ({ cursor }, digest) => {
+      if (sizeBytes >= rangeBytes && cursor.keyEnd - cursor.keyStart <= MAX_BOUND_BYTES) {
+        const boundCount = bounds.push(new Uint8Array(cursor.keyBytes.subarray(cursor.keyStart, cursor.keyEnd)));
+        if (boundCount === PEER_LIMITS.pageEntries) return false;
+        digests.push(new DigestSum());
+        sizeBytes = 0;
+      }
+      digests.at(-1)?.add(digest);
+      sizeBytes += sizeAt(cursor);
+      return true;
+    });
+    if (bounds.length === digests.length) bounds.push(to);
+    return isRead ? { bounds, digests } : undefined;
+  }
+
+  /** Returns the digest of each range between two neighbours in `bounds`, which must be at least two ascending keys. */
+  async between(bounds: readonly Uint8Array[], reading: Reading): Promise<Digest[] | undefined> {
+    const digests = bounds.slice(1).map(() => new DigestSum());
+    const range = { from: bounds[0] as Uint8Array, to: bounds.at(-1) as Uint8Array };
+    let at = 0;
+    const isRead = await this.#read([range], reading, ({ cursor }, digest) => {
+      while (!isBelow(cursor, bounds[at + 1])) at += 1;
+      digests[at]?.add(digest);
+      return true;
+    });
+    return isRead ? digests : undefined;
   }
 
   close(): void {
@@ -128,6 +174,20 @@ export class Digests {
     const { keyBytes, keyStart, keyEnd } = cursor;
     return digestOf({ keyBytes, keyStart, keyEnd, recordBytes: keyBytes, recordStart: 0, recordEnd: 0 }, key);
   }
+}
+
+class DigestSum implements Digest {
+  low = 0;
+  high = 0;
+
+  add({ low, high }: Digest): void {
+    this.low = (this.low + low) >>> 0;
+    this.high = (this.high + high) >>> 0;
+  }
+}
+
+function sizeAt({ keyStart, keyEnd, recordStart, recordEnd }: Cursor): number {
+  return keyEnd - keyStart + recordEnd - recordStart;
 }
 
 function kindOf({ isCaughtUp, isUrgent }: Reading): WorkKind {

@@ -7,7 +7,8 @@
  * sent the request.
  */
 import { isLeaf, type MerkleTree, ROOT } from '@torc/cluster/merkle/tree';
-import type { BuildTree, DigestKeys, OpenTree } from '@torc/wire/peer/tree-messages';
+import { compareKeys, type KeyRange } from '@torc/storage/key';
+import type { BuildTree, DigestKeys, DigestRanges, OpenTree, TreeSubject } from '@torc/wire/peer/tree-messages';
 import { type Answer, refused } from '../peers/peer-request.ts';
 import type { Digests } from './digests.ts';
 import { rangesBelow, type ReplicaParts } from './replica-parts.ts';
@@ -38,9 +39,10 @@ export class FollowerTrees {
     this.#digests = digests;
   }
 
-  serve(from: number, request: BuildTree | OpenTree | DigestKeys): Promise<Answer> {
+  serve(from: number, request: BuildTree | OpenTree | DigestKeys | DigestRanges): Promise<Answer> {
     if (request.kind === 'open-tree') return Promise.resolve(this.#open(from, request));
     if (request.term.node !== from || !this.#follows(request)) return Promise.resolve(NOT_FOLLOWING);
+    if (request.kind === 'digest-ranges') return this.#digestRanges(request);
     return request.kind === 'build-tree' ? this.#build(from, request) : this.#list(request);
   }
 
@@ -75,11 +77,27 @@ export class FollowerTrees {
     return this.#follows(request) ? { kind: 'key-digests', ...listed } : NOT_FOLLOWING;
   }
 
-  #follows({ partition, term, isCaughtUp, horizon }: BuildTree | DigestKeys): boolean {
+  async #digestRanges(request: DigestRanges): Promise<Answer> {
+    const { bounds, partition } = request;
+    const ranges = this.#parts.partitions().rangesOf(partition);
+    if (!ranges.some((range) => isDivision(bounds, range)))
+      return refused('bad-message', 'the key ranges to compare are out of order, or outside the partition');
+    const digests = await this.#digests.between(bounds, request);
+    if (digests === undefined) return UNREADABLE;
+    return this.#follows(request) ? { kind: 'range-digests', digests } : NOT_FOLLOWING;
+  }
+
+  #follows({ partition, term, isCaughtUp, horizon }: TreeSubject): boolean {
     const leadership = this.#parts.leadership();
     if (leadership?.maintenance.following(partition, term) !== (isCaughtUp ? 'replicating' : 'copying')) return false;
     // Decline the comparison if this replica's cutoff for purging tombstones is later than the leader's. This replica
     // may already have purged tombstones that the leader's Merkle tree includes, so the trees would differ.
     return !this.#parts.isUnsteady(partition) && (!isCaughtUp || leadership.horizonOf(partition) <= horizon);
   }
+}
+
+/** Whether the keys are ascending, and delimit at least one part of `range`. */
+function isDivision(bounds: readonly Uint8Array[], { from, to }: KeyRange): boolean {
+  const keys = to === undefined ? [from, ...bounds] : [from, ...bounds, to];
+  return bounds.length > 1 && keys.every((key, at) => compareKeys(keys[at - 1] ?? key, key) <= 0);
 }

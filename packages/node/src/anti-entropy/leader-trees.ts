@@ -6,14 +6,17 @@
  * synchronous step. It commits the pending write batch, which sends that batch to the follower. It takes its snapshot.
  * It then sends the comparison request, which arrives after the batch.
  */
+import { COLLECTIONS } from '@torc/base/ports/transport';
 import { compareTerms } from '@torc/cluster/replication/term';
 import { Descent } from '@torc/cluster/merkle/descent';
 import { type KeyDifference, keyDifferences } from '@torc/cluster/merkle/key-differences';
 import type { MerkleTree } from '@torc/cluster/merkle/tree';
+import { compareKeys, type KeyRange } from '@torc/storage/key';
 import type { TreeSubject } from '@torc/wire/peer/tree-messages';
 import type { Ask, NoReply, PeerReply } from '../peers/peer-request.ts';
 import type { Needs } from '../shared-parts.ts';
 import type { Digests } from './digests.ts';
+import { differingParts, LEAF_SIZES, type LeafSizes, TINY_LEAF_SIZES } from './large-leaves.ts';
 import { rangesBelow, type ReplicaParts } from './replica-parts.ts';
 
 /**
@@ -35,31 +38,68 @@ export type Urgency = 'urgent' | 'background';
  * Why two replicas are compared. `copy` finds the data to send to a follower that is being rebuilt. `urgent` and
  * `background` verify a follower that is up to date.
  */
-export type Purpose = 'copy' | Urgency;
+type Purpose = 'copy' | Urgency;
+
+interface Compared {
+  readonly tree: MerkleTree | undefined;
+  readonly leaves: (number[] | undefined)[];
+}
 
 export class LeaderTrees {
   readonly #parts: LeaderTreesParts;
   readonly #digests: Digests;
   readonly #asksLate: boolean;
+  readonly #leafSizes: LeafSizes;
 
   constructor(parts: LeaderTreesParts, digests: Digests) {
     this.#parts = parts;
     this.#digests = digests;
     this.#asksLate = parts.node.ports.probe.planted('trees-at-different-positions');
+    this.#leafSizes = parts.node.ports.probe.cruel('tiny-merkle-leaves') ? TINY_LEAF_SIZES : LEAF_SIZES;
   }
 
   /** Returns the differing leaves of each follower, or `undefined` for a follower that could not be compared. */
-  async leaves(partition: number, followers: readonly number[], purpose: Purpose): Promise<(number[] | undefined)[]> {
-    const subject = this.#subjectNow(partition, purpose);
-    if (subject === undefined) return followers.map(() => undefined);
+  async leaves(partition: number, followers: readonly number[], urgency: Urgency): Promise<(number[] | undefined)[]> {
+    const subject = this.#subjectNow(partition, urgency);
+    return subject === undefined ? followers.map(() => undefined) : (await this.#compare(subject, followers)).leaves;
+  }
+
+  /** Returns the key ranges to send to a follower that is being rebuilt, or `undefined` if it could not be compared. */
+  async rangesToCopy(partition: number, follower: number): Promise<KeyRange[] | undefined> {
+    const subject = this.#subjectNow(partition, 'copy');
+    if (subject === undefined) return undefined;
+    const { tree, leaves: found } = await this.#compare(subject, [follower]);
+    const [leaves] = found;
+    if (tree === undefined || leaves === undefined) return undefined;
+    const partitions = this.#parts.partitions();
+    const { largeBytes, rangeBytes } = this.#leafSizes;
+    const canDivide = this.#parts.peers.hasFeature(follower, COLLECTIONS);
+    const whole = new Set(leaves);
+    const parts: KeyRange[][] = [];
+    const ask = (bounds: readonly Uint8Array[]): Promise<PeerReply | NoReply> =>
+      this.#begin(follower, { kind: 'digest-ranges', ...subject, bounds });
+    for (const leaf of leaves.filter((one) => canDivide && tree.bytesIn(one) > largeBytes)) {
+      const [range] = rangesBelow([leaf], partitions, partition) as [KeyRange];
+      const differing = await differingParts(range, { digests: this.#digests, subject, rangeBytes, ask });
+      if (differing === undefined) break;
+      this.#parts.node.ports.probe.reached('trees: a large leaf is compared by ranges');
+      whole.delete(leaf);
+      parts.push(differing);
+    }
+    return [...rangesBelow([...whole], partitions, partition), ...parts.flat()].sort((a, b) => compareKeys(a.from, b.from));
+  }
+
+  async #compare(subject: TreeSubject, followers: readonly number[]): Promise<Compared> {
+    const { partition } = subject;
     const partitions = this.#parts.partitions();
     const own = this.#digests.tree(partitions.rangesOf(partition), partitions.shareOf(partition).bits, subject);
     if (this.#asksLate) await own;
     const roots = followers.map((follower) => this.#begin(follower, { kind: 'build-tree', ...subject }));
     const tree = await own;
-    return Promise.all(
+    const leaves = await Promise.all(
       roots.map(async (root, at) => tree && this.#descend(followers[at] as number, subject, tree, await root)),
     );
+    return { tree, leaves };
   }
 
   /**

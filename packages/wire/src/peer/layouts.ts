@@ -27,8 +27,8 @@ import {
 import { type ReachedPlacement, ROOMS, type ServedPartition } from './move-messages.ts';
 import { TOPIC_KINDS } from './pubsub-messages.ts';
 import { SCRIPT_ACTIONS } from './script-messages.ts';
-import type { KeysDigested, TreeNodes, TreeSubject } from './tree-messages.ts';
 import type { RefusedWait, WaitRequest } from './wait-messages.ts';
+import type { KeysDigested, RangesDigested, TreeNodes, TreeSubject } from './tree-messages.ts';
 
 type Kind = PeerMessage['kind'];
 type Body<K extends Kind> = Omit<Extract<PeerMessage, { kind: K }>, 'kind' | 'stamp'>;
@@ -64,6 +64,8 @@ const digests = list(
   struct<KeysDigested['digests'][0]>({ key: blob('engineKeyBytes'), low: u32, high: u32 }),
   'pageEntries',
 );
+const bounds = list(blob('engineKeyBytes'), 'pageEntries');
+const rangeDigests = list(struct<RangesDigested['digests'][0]>({ low: u32, high: u32 }), 'pageEntries');
 const served = list(
   struct<ServedPartition>({ partition: u32, placement: u32, caughtUp: list(u32, 'replicas') }),
   'replicas',
@@ -149,6 +151,8 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   'tree-nodes': [52, struct({ ...reply, nodes: treeNodes })],
   'digest-keys': [53, struct({ ...request, ...subject, leaves: nodeNumbers })],
   'key-digests': [54, struct({ ...reply, digests, isCut: flag })],
+  'digest-ranges': [130, struct({ ...request, ...subject, bounds })],
+  'range-digests': [131, struct({ ...reply, digests: rangeDigests })],
   'put-slice': [55, struct({ ...request, partition: u32, term, append: u53, bucket: u16, index: u32, slice: payload })],
   'slice-taken': [56, struct({ ...reply })],
   'ask-voter': [60, struct({ ...request, body: payload })],

@@ -69,4 +69,20 @@ export interface KeysDigested extends Reply {
   readonly isCut: boolean;
 }
 
-export type TreeMessage = BuildTree | OpenTree | TreeNodes | DigestKeys | KeysDigested;
+/** Requests the digests of consecutive key ranges. The receiver must support the protocol feature `collections`. */
+export interface DigestRanges extends Request, TreeSubject {
+  readonly kind: 'digest-ranges';
+  /**
+   * Ascending keys in the storage engine's encoding, within one database of the partition. Each range runs from one of
+   * them up to, but not including, the next.
+   */
+  readonly bounds: readonly Uint8Array[];
+}
+
+export interface RangesDigested extends Reply {
+  readonly kind: 'range-digests';
+  /** For each requested range, the sums of the low and of the high halves of its records' digests. Both are u32. */
+  readonly digests: readonly { readonly low: number; readonly high: number }[];
+}
+
+export type TreeMessage = BuildTree | OpenTree | TreeNodes | DigestKeys | KeysDigested | DigestRanges | RangesDigested;

@@ -105,6 +105,8 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     digests: few(fields({ key: bytes, low: u32, high: u32 })),
     isCut: fc.boolean(),
   }),
+  'digest-ranges': fields({ kind: only('digest-ranges'), ...request, ...subject, bounds: few(bytes) }),
+  'range-digests': fields({ kind: only('range-digests'), ...reply, digests: few(fields({ low: u32, high: u32 })) }),
   'put-slice': fields({
     kind: only('put-slice'),
     ...request,

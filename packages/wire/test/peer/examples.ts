@@ -73,6 +73,13 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     digests: [{ key: Uint8Array.of(0, 0, 0xc9, 0x20, 0x70, 0x01, 0x62), ...digest }],
     isCut: false,
   },
+  'digest-ranges': {
+    kind: 'digest-ranges',
+    ...request,
+    ...subject,
+    bounds: [Uint8Array.of(0, 0, 0xc9, 0x20, 0x70, 0), Uint8Array.of(0, 0, 0xc9, 0x20, 0x70, 0x01, 0x62)],
+  },
+  'range-digests': { kind: 'range-digests', ...reply, digests: [digest] },
   'put-slice': {
     kind: 'put-slice',
     ...request,
