@@ -267,13 +267,15 @@ export class RecordStore {
     return record === undefined ? [] : liveSiblings(record, rule, this.#clock.wallMs());
   }
 
-  /**
-   * The timestamp of the key's winning version, which may be a tombstone, or 0 if it has none. It changes with every
-   * write, except the collector's.
-   */
+  /** Like `winnerStampOf`, but it does not change when the collector rewrites a head. */
   stampOf(key: EngineKey): number {
+    return this.stampAliases.clientStampOf(this.winnerStampOf(key));
+  }
+
+  /** The timestamp of the key's winning version, which may be a tombstone, or 0 if it has none. */
+  winnerStampOf(key: EngineKey): number {
     const view = this.#view;
-    return this.#engine.read(key, view) ? this.stampAliases.clientStampOf(winnerStamp(view.bytes, view.start)) : 0;
+    return this.#engine.read(key, view) ? winnerStamp(view.bytes, view.start) : 0;
   }
 
   /** Returns a decoded copy of the record, if any. Throws `NEEDS_LOAD` if that requires a disk read. */

@@ -99,7 +99,7 @@ export class CollectionMerge {
     const plan = this.#plans.get(name);
     if (plan === undefined) return;
     // Clients and other merges may have written the key since its head arrived.
-    const localStamp = recordStore.stampOf(plan.key);
+    const localStamp = recordStore.winnerStampOf(plan.key);
     if (plan.record !== undefined && localStamp !== plan.localStamp) {
       if (!wins(plan.record, recordStore.record(plan.key))) return void this.#plans.delete(name);
       plan.localStamp = localStamp;

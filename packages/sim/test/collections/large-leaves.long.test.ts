@@ -1,0 +1,100 @@
+/** A catch-up sends only the differing ranges of a large Merkle leaf. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { COLLECTIONS } from '@torc/base/ports/transport';
+import { checkCollections } from '@torc/node/collector/check-collections';
+import { RangeScan } from '@torc/node/replication/copies/record-scan';
+import { bucketRange } from '@torc/node/store/ranges';
+import { RecordPutter } from '@torc/node/store/record-putter';
+import { encodeRecord } from '@torc/base/record/codec';
+import { EngineKey, pageBucketOf } from '@torc/storage/key';
+import { askAt } from '../../src/bugs/list-client.ts';
+import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
+import { unhealed } from '../../src/cluster/healed.ts';
+import type { SimMember } from '../../src/cluster/sim-member.ts';
+import { Pipe } from '../../src/network/pipe.ts';
+import { startRing, until } from './list-ring.ts';
+
+const KIB = 1024;
+const KEY = '{tag}list';
+
+const STRAY = encodeRecord({
+  vector: [{ actor: 1, since: 5, upto: 5 }],
+  siblings: [{ dot: { actor: 1, stamp: 5 }, value: Uint8Array.of(1) }],
+}).slice();
+
+interface Ring {
+  readonly world: ClusterWorld;
+  readonly leader: SimMember;
+  readonly follower: SimMember;
+}
+
+/** Starts a ring of one partition, and writes 2 MiB with one hash tag. */
+async function filledRing(command: (n: number, value: string) => string): Promise<Ring> {
+  const world = await startRing({ racks: ['a1', 'a2', 'a3'], partitionBits: 0 });
+  const leader = world.members.find(({ actor, running }) => running.router.leaderOf(0) === actor) as SimMember;
+  for (let n = 0; n < 256; n += 4) {
+    const commands = [0, 1, 2, 3].map((more) => command(n + more, 'x'.repeat(8 * KIB)));
+    for (const reply of await askAt(world, leader, ...commands)) assert.match(reply, /OK|^\d+$/);
+  }
+  await world.pass(500);
+  return { world, leader, follower: world.members.find((member) => member !== leader) as SimMember };
+}
+
+/** Makes the follower lose the bucket's 100th record, and gives it a key beside the 200th that the leader lacks. */
+function tamper({ follower }: Ring, bucket: number): void {
+  const { engine } = follower.running.node;
+  const range = bucketRange(bucket);
+  const scan = new RangeScan(engine, [range], true);
+  const keys: Uint8Array[] = [];
+  for (let more = scan.begin(range); more; more = scan.next()) {
+    keys.push(Uint8Array.from(scan.cursor.keyBytes.subarray(scan.cursor.keyStart, scan.cursor.keyEnd)));
+  }
+  const [lost, stray] = [keys[100] as Uint8Array, Uint8Array.of(...(keys[200] as Uint8Array), 0)];
+  const putter = new RecordPutter(engine);
+  putter.putAbsent(new EngineKey().aimAt(lost, 0, lost.length));
+  engine.withLoaded(() => putter.put(new EngineKey().aimAt(stray, 0, stray.length), STRAY, 0, STRAY.length));
+  engine.commitNow();
+}
+
+/** Repairs the ring while `during` runs, and returns the bytes that all nodes have sent meanwhile. */
+async function repair(t: TestContext, { leader, world }: Ring, during?: () => Promise<unknown>): Promise<number> {
+  const { antiEntropy } = leader.running.leaders;
+  const verdicts = async (aim: 'verify' | 'repair'): Promise<string[]> =>
+    ((await world.settle(antiEntropy.check(0, aim, 'urgent'))) ?? []).map(({ verdict }) => verdict).sort();
+  const pushed = t.mock.method(Pipe.prototype, 'push');
+  assert.deepEqual(await verdicts('repair'), ['differs', 'equal']);
+  await during?.();
+  await world.pass(200);
+  await until(world, 'the ring heals', () => unhealed(world, []).length === 0);
+  assert.deepEqual(await verdicts('verify'), ['equal', 'equal']);
+  const sentBytes = pushed.mock.calls.reduce((sum, { arguments: [message] }) => sum + message.length, 0);
+  t.diagnostic(`${sentBytes} bytes sent`);
+  return sentBytes;
+}
+
+test('two differing pages do not resend their collection, also while it is written', async (t) => {
+  const ring = await filledRing((_, value) => `RPUSH ${KEY} ${value}`);
+  tamper(ring, pageBucketOf(0));
+  const sentBytes = await repair(t, ring, async () => {
+    for (let n = 0; n < 10; n += 1) await askAt(ring.world, ring.leader, `RPUSH ${KEY} more`);
+  });
+  assert.ok(sentBytes < 400 * KIB);
+  const { broken, unreachable } = checkCollections(ring.follower.running.node.engine);
+  assert.deepEqual([broken, unreachable], [[], []]);
+});
+
+test('two differing strings do not resend their hash tag', async (t) => {
+  const ring = await filledRing((n, value) => `SET {tag}${n} ${value}`);
+  tamper(ring, 0);
+  assert.ok((await repair(t, ring)) < 300 * KIB);
+});
+
+test('a follower of an earlier release is sent the whole leaf', async (t) => {
+  const ring = await filledRing((n, value) => `SET {tag}${n} ${value}`);
+  const { peers } = ring.leader.running;
+  const hasFeature = peers.hasFeature.bind(peers);
+  peers.hasFeature = (actor, feature) => feature !== COLLECTIONS && hasFeature(actor, feature);
+  tamper(ring, 0);
+  assert.ok((await repair(t, ring)) > 2048 * KIB);
+});
