@@ -24,8 +24,6 @@ import {
   STATE_WALL_MS,
 } from '@torc/storage/state-names';
 import { Collector } from './collector/collector.ts';
-import { standaloneCollectorScope } from './collector/collector-scope.ts';
-import { standaloneScope } from './expiry/expiry-scope.ts';
 import { Waiters } from './blocking/waiters.ts';
 import { Waits } from './blocking/waits.ts';
 import { ExpirySweep } from './expiry/expiry-sweep.ts';
@@ -198,15 +196,13 @@ export async function composeParts(
   const holds = new KeyHolds({ clock: ports.clock, expiryClock: clock, recordStore });
   const expirer = new Expirer(engine, recordStore, broker, holds);
   const sweep = new ExpirySweep({ ports, clock, engine, pacer, expirer });
-  const scope = standaloneCollectorScope(buckets, standaloneScope(engine, expirer));
-  const collector = new Collector({ ports, clock, engine, pacer, recordStore, expirer, holds }, scope);
+  const collector = new Collector({ ports, clock, engine, pacer, recordStore, expirer, holds, buckets });
   engine.setState(STATE_ACTOR, actor);
   if (!engine.setState(STATE_BOOT, boot)) {
     throw new DiskError('full', '', 'cannot start because the disk is full: free some disk space');
   }
-  const keyspace = new Keyspace(recordStore);
   const parts = { ports, clock, engine, pacer, recordStore, expirer, sweep, collector, broker, stamps, holds };
-  return { ...parts, ...blockingParts(parts, actor), keyspace, identity: { actor, boot }, limits, buckets };
+  return { ...parts, ...blockingParts(parts, actor), keyspace: new Keyspace(recordStore), identity: { actor, boot }, limits, buckets };
 }
 
 function blockingParts(

@@ -8,7 +8,7 @@ import type { StartName } from '@torc/wire/peer/messages';
 import { HeatBalancer } from './balancing/heat-balancer.ts';
 import { LeaderAffinity } from './balancing/leader-affinity.ts';
 import { DatabaseSurvey } from './databases/database-survey.ts';
-import { leaderCollectorScope } from './collector/collector-scope.ts';
+import { leaderCollectorScope } from './collector/leader-collector-scope.ts';
 import { LeaderScope } from './expiry/leader-scope.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
 import type { NodeListener, NodeParts } from './node-parts.ts';

@@ -4,7 +4,7 @@
  * Contract:
  * - A move returns `AT_ENTRY`, `AT_END` or `NEEDS_DISK`. After `NEEDS_DISK` the position is unchanged: load the block
  *   in `wants`, pass it to `provide`, and repeat the call with the same arguments. Each repetition makes progress.
- * - A snapshot's cursor also returns `NEEDS_DISK` to pause a long sort. `wants` is then undefined: only repeat the call.
+ * - A snapshot's cursor also returns `NEEDS_DISK` to pause a long sort. `wants` is then undefined.
  * - At an entry, the fields locate its engine key (`key.ts`) and its record. They are valid until the next call.
  * - Keys are unique and in byte order. A cursor is `AT_END` before its first `seek`, and from its end to the next
  *   `seek`.

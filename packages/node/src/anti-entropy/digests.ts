@@ -1,6 +1,6 @@
 /**
- * Computes digests of a replica's records, as a Merkle tree, per range or per key. Trees are built on demand, so they add no cost
- * to writes, and no stored tree can disagree with the records.
+ * Computes digests of a replica's records, as a Merkle tree, per range or per key. Trees are built on demand, so they
+ * add no cost to writes, and no stored tree can disagree with the records.
  *
  * Each call takes its snapshot synchronously, and reads it in time slices (`pacing/pacer.ts`). It resolves to
  * `undefined` if the records cannot be read, because a block is damaged or the node is stopping.

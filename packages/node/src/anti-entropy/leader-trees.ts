@@ -86,7 +86,9 @@ export class LeaderTrees {
       whole.delete(leaf);
       parts.push(differing);
     }
-    return [...rangesBelow([...whole], partitions, partition), ...parts.flat()].sort((a, b) => compareKeys(a.from, b.from));
+    return [...rangesBelow([...whole], partitions, partition), ...parts.flat()].sort((a, b) =>
+      compareKeys(a.from, b.from),
+    );
   }
 
   async #compare(subject: TreeSubject, followers: readonly number[]): Promise<Compared> {

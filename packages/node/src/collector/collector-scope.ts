@@ -1,10 +1,7 @@
 /** Defines whose pages a node's collector frees and how it writes, on a standalone node or as a leader. */
-import { assert } from '@torc/base/assert';
-import { bucketAt, isPageBucket, type KeyRange, pageBucketOf } from '@torc/storage/key';
+import { type KeyRange, pageBucketOf } from '@torc/storage/key';
 import type { Bucket } from '../bucket.ts';
 import type { ExpiryScope } from '../expiry/expiry-scope.ts';
-import type { LeaderRing } from '../replication/leader-ring.ts';
-import type { Router } from '../routing/router.ts';
 import { bucketRange } from '../store/ranges.ts';
 
 export interface CollectorScope extends Pick<ExpiryScope, 'confirmTime'> {
@@ -29,37 +26,4 @@ export function standaloneCollectorScope(buckets: readonly Bucket[], expiry: Exp
     isSamePartition: () => true,
     write: (_db, _position, work) => work(),
   };
-}
-
-interface LeaderParts {
-  readonly leaders: LeaderRing;
-  readonly router: Router;
-}
-
-export function leaderCollectorScope(actor: number, parts: LeaderParts, expiry: ExpiryScope): CollectorScope {
-  const { leaders, router } = parts;
-  const leads = (partition: number): boolean => leaders.trusted?.leaderOf(partition) === actor;
-  return {
-    confirmTime: (ownMs) => expiry.confirmTime(ownMs),
-    ranges: () =>
-      [...leaders.partitions.all()].flatMap(({ partition }) =>
-        leads(partition) ? leaders.partitions.rangesOf(partition) : [],
-      ),
-    termAt(db, position) {
-      const partition = leaders.partitions.at(db, position);
-      const leadership = leaders.trusted;
-      if (partition === undefined || leadership?.leaderOf(partition) !== actor) return 'elsewhere';
-      const canWrite = leadership.canRun(partition) && router.routes.hasMajority(partition);
-      return (canWrite ? leadership.termOf(partition) : undefined) ?? 'later';
-    },
-    isSamePartition: (db, position, other) => leaders.partitions.at(db, position) === leaders.partitions.at(db, other),
-    write(db, position, work) {
-      const hasRun = router.writeAside(leaders.partitions.at(db, position) as number, work);
-      assert(hasRun, 'the collector writes only as the leader');
-    },
-  };
-}
-
-export function isPageRange({ from }: KeyRange): boolean {
-  return isPageBucket(bucketAt(from, 0));
 }

@@ -7,16 +7,22 @@
  * 3. The owner page is freed last, so a sweep finds every unfinished collection.
  * 4. Nothing is written under a hold, or for an id that a long command is building.
  */
+import type { Clock } from '@torc/base/ports/clock';
+import type { Probe } from '@torc/base/ports/probe';
 import { winnerExpiresAtMs, winnerStamp, winnerType, winnerValueAt } from '@torc/base/record/single';
 import type { ValueType } from '@torc/base/record/value-type';
 import { idIn } from '@torc/collections/pages/head';
 import { OWNER_PAGE } from '@torc/collections/pages/page-store';
+import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
 import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
-import type { NodeParts } from '../node-parts.ts';
 import { type Garbage, isHead } from '../store/collections/garbage-queue.ts';
+import type { Expirer } from '../store/expirer.ts';
+import type { KeyHolds } from '../store/key-holds.ts';
+import type { RecordStore } from '../store/record-store.ts';
 import { ReadView } from '../store/views.ts';
+import type { ExpiryClock } from '../time/expiry-clock.ts';
 import type { CollectorScope } from './collector-scope.ts';
 import { earliestExpiryMs, expireSomeElements, freeSomeDetached } from './type-upkeep.ts';
 import { PageLister } from './page-lister.ts';
@@ -24,7 +30,14 @@ import { PageLister } from './page-lister.ts';
 /** `more`: the step made progress, and another is needed. `later`: the step could not run now. */
 export type StepEnd = 'done' | 'more' | 'later';
 
-export type StepParts = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'recordStore' | 'expirer' | 'holds'>;
+export interface StepParts {
+  readonly ports: { readonly clock: Clock; readonly probe: Probe };
+  readonly clock: ExpiryClock;
+  readonly engine: Engine;
+  readonly recordStore: RecordStore;
+  readonly expirer: Expirer;
+  readonly holds: KeyHolds;
+}
 
 /** No head has the collection's id. `ownerBytes` is the size of the owner page, or 0 if it is missing. */
 interface Dead {
@@ -200,7 +213,7 @@ export class CollectorStep {
     const { engine, recordStore } = this.#parts;
     for (let loads = 0; loads < MAX_LOADS; loads += 1) {
       try {
-        return work();
+        return await work();
       } catch (error) {
         if (error !== NEEDS_LOAD) throw error;
       }

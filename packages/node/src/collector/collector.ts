@@ -13,11 +13,12 @@ import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
 import type { KeyRange } from '@torc/storage/key';
 import { runAside } from '@torc/storage/run-aside';
-import type { NodeParts } from '../node-parts.ts';
-import { SLICE_MS } from '../pacing/pacer.ts';
+import type { Bucket } from '../bucket.ts';
+import { standaloneScope } from '../expiry/expiry-scope.ts';
+import { type Pacer, SLICE_MS } from '../pacing/pacer.ts';
 import type { Garbage, GarbageQueue } from '../store/collections/garbage-queue.ts';
 import { sleep } from '../time/sleep.ts';
-import type { CollectorScope } from './collector-scope.ts';
+import { type CollectorScope, standaloneCollectorScope } from './collector-scope.ts';
 import { CollectorStep, type StepEnd, type StepParts } from './collector-step.ts';
 import { OwnerSweep } from './owner-sweep.ts';
 
@@ -43,7 +44,7 @@ export interface CollectorFigures {
   readonly queuedCollections: number;
 }
 
-type CollectorParts = StepParts & Pick<NodeParts, 'pacer'>;
+type CollectorParts = StepParts & { readonly pacer: Pacer; readonly buckets: readonly Bucket[] };
 
 export class Collector {
   readonly garbage: GarbageQueue;
@@ -61,9 +62,9 @@ export class Collector {
   /** How many of `GarbageQueue.createdPages` the collector has matched with work, or need not match. */
   #matchedPages = 0;
 
-  constructor(parts: CollectorParts, scope: CollectorScope) {
+  constructor(parts: CollectorParts) {
     this.#parts = parts;
-    this.#scope = scope;
+    this.#scope = standaloneCollectorScope(parts.buckets, standaloneScope(parts.engine, parts.expirer));
     this.garbage = parts.recordStore.garbage;
     this.garbage.onAdd = () => this.#wake();
     parts.holds.onAbandoned = (db, id) => this.garbage.add(db, id);

@@ -5,11 +5,10 @@
 import { DamageError } from '@torc/base/errors';
 import { winnerIsTombstone } from '@torc/base/record/single';
 import type { Engine } from '@torc/storage/engine';
-import { bucketAt, databaseOf, KEY_PREFIX_BYTES, type KeyRange, prefixNumber } from '@torc/storage/key';
+import { bucketAt, databaseOf, isPageBucket, KEY_PREFIX_BYTES, type KeyRange, prefixNumber } from '@torc/storage/key';
 import type { GarbageQueue } from '../store/collections/garbage-queue.ts';
 import { encodedPageKey, idOfPage, keyAfterPages } from '../store/collections/page-key.ts';
 import { RecordWalk } from '../store/record-walk.ts';
-import { isPageRange } from './collector-scope.ts';
 
 /** Records read in one step. */
 const STEP_RECORDS = 64;
@@ -34,7 +33,8 @@ export class OwnerSweep {
   /** Schedules those of the ranges that may contain pages. */
   add(ranges: readonly KeyRange[]): void {
     for (const range of ranges) {
-      if (!isPageRange(range) || this.#engine.valueCount(bucketAt(range.from, 0)) === 0) continue;
+      const bucket = bucketAt(range.from, 0);
+      if (!isPageBucket(bucket) || this.#engine.valueCount(bucket) === 0) continue;
       const from = Uint8Array.from({ length: KEY_PREFIX_BYTES }, (_, at) => range.from[at] ?? 0);
       this.#waiting.set(prefixNumber(from, 0), { ...range, from });
     }

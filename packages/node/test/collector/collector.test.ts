@@ -62,7 +62,10 @@ class World extends NodeWorld {
     await this.pass(5000);
     const { broken, pages, unreachable } = checkCollections(this.node.engine);
     const { isIdle } = this.node.collector;
-    assert.deepEqual({ broken, unreachable, pages, isIdle }, { broken: [], unreachable: [], pages: this.pages, isIdle: true });
+    assert.deepEqual(
+      { broken, unreachable, pages, isIdle },
+      { broken: [], unreachable: [], pages: this.pages, isIdle: true },
+    );
   }
 }
 
@@ -79,7 +82,8 @@ function spanOf(text: string): Span {
 const REPLACEMENTS: Record<string, (world: World) => unknown> = {
   'a delete': (world) => world.remove('key'),
   'a string': (world) => world.write('key', 'value'),
-  'a string with a causal context': (world) => world.write('key', 'value', { context: world.record('key')?.vector ?? [] }),
+  'a string with a causal context': (world) =>
+    world.write('key', 'value', { context: world.record('key')?.vector ?? [] }),
   'an expiry': (world) => world.setExpiry('key', world.node.wallMs() + 10),
   'a flush': (world) => world.scheduler.settle(world.node.deleteRange(0)),
   'a small collection': (world) =>

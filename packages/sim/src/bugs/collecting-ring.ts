@@ -41,9 +41,14 @@ class CollectingRun {
     const { violations, world } = this.#ring;
     await world.start();
     await world.pass(HEAL_MS);
-    for (const story of [this.#trim, this.#expire, this.#hold, this.#recreate, this.#crash]) {
-      if (violations.length === 0) await story.call(this);
-    }
+    const stories = [
+      () => this.#trim(),
+      () => this.#expire(),
+      () => this.#hold(),
+      () => this.#recreate(),
+      () => this.#crash(),
+    ];
+    for (const story of stories) if (violations.length === 0) await story();
     return violations;
   }
 

@@ -9,14 +9,22 @@ import { RecordPutter } from '@torc/node/store/record-putter';
 import { encodeRecord } from '@torc/base/record/codec';
 import { EngineKey, pageBucketOf } from '@torc/storage/key';
 import { askAt } from '../../src/bugs/list-client.ts';
+import { smallRing } from '../../src/bugs/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import { unhealed } from '../../src/cluster/healed.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { Pipe } from '../../src/network/pipe.ts';
-import { startRing, until } from './list-ring.ts';
+import { until } from './list-ring.ts';
 
 const KIB = 1024;
 const KEY = '{tag}list';
+const ENGINE = {
+  memoryBytes: 16 << 20,
+  memtableBytes: 1 << 20,
+  segmentBytes: 1 << 20,
+  logBytes: 4 << 20,
+  tableBytes: 1 << 20,
+};
 
 const STRAY = encodeRecord({
   vector: [{ actor: 1, since: 5, upto: 5 }],
@@ -29,19 +37,22 @@ interface Ring {
   readonly follower: SimMember;
 }
 
-/** Starts a ring of one partition, and writes 2 MiB with one hash tag. */
+/** Starts a ring of one partition, and writes over 1 MiB with one hash tag. */
 async function filledRing(command: (n: number, value: string) => string): Promise<Ring> {
-  const world = await startRing({ racks: ['a1', 'a2', 'a3'], partitionBits: 0 });
+  const { world } = smallRing(1, 'large leaves', { racks: ['a1', 'a2', 'a3'], partitionBits: 0 });
+  for (const member of world.members) member.engineOptions = ENGINE;
+  await world.start();
+  await world.pass(2500);
   const leader = world.members.find(({ actor, running }) => running.router.leaderOf(0) === actor) as SimMember;
-  for (let n = 0; n < 256; n += 4) {
-    const commands = [0, 1, 2, 3].map((more) => command(n + more, 'x'.repeat(8 * KIB)));
+  for (let n = 0; n < 144; n += 16) {
+    const commands = Array.from({ length: 16 }, (_, more) => command(n + more, 'x'.repeat(8 * KIB)));
     for (const reply of await askAt(world, leader, ...commands)) assert.match(reply, /OK|^\d+$/);
   }
   await world.pass(500);
   return { world, leader, follower: world.members.find((member) => member !== leader) as SimMember };
 }
 
-/** Makes the follower lose the bucket's 100th record, and gives it a key beside the 200th that the leader lacks. */
+/** Makes the follower lose the bucket's 40th record, and gives it a key beside the 100th that the leader lacks. */
 function tamper({ follower }: Ring, bucket: number): void {
   const { engine } = follower.running.node;
   const range = bucketRange(bucket);
@@ -50,9 +61,9 @@ function tamper({ follower }: Ring, bucket: number): void {
   for (let more = scan.begin(range); more; more = scan.next()) {
     keys.push(Uint8Array.from(scan.cursor.keyBytes.subarray(scan.cursor.keyStart, scan.cursor.keyEnd)));
   }
-  const [lost, stray] = [keys[100] as Uint8Array, Uint8Array.of(...(keys[200] as Uint8Array), 0)];
+  const [lost, stray] = [keys[40] as Uint8Array, Uint8Array.of(...(keys[100] as Uint8Array), 0)];
   const putter = new RecordPutter(engine);
-  putter.putAbsent(new EngineKey().aimAt(lost, 0, lost.length));
+  engine.withLoaded(() => putter.putAbsent(new EngineKey().aimAt(lost, 0, lost.length)));
   engine.withLoaded(() => putter.put(new EngineKey().aimAt(stray, 0, stray.length), STRAY, 0, STRAY.length));
   engine.commitNow();
 }
@@ -96,5 +107,5 @@ test('a follower of an earlier release is sent the whole leaf', async (t) => {
   const hasFeature = peers.hasFeature.bind(peers);
   peers.hasFeature = (actor, feature) => feature !== COLLECTIONS && hasFeature(actor, feature);
   tamper(ring, 0);
-  assert.ok((await repair(t, ring)) > 2048 * KIB);
+  assert.ok((await repair(t, ring)) > 1024 * KIB);
 });

@@ -124,7 +124,9 @@ export class MemtableCursor implements Cursor {
         return AT_END;
       }
       const isLastPart = this.#part + 1 === MEMTABLE_PARTS;
-      const hasEntered = isLastPart ? this.#enter(this.#bucketIndex + 1, 0) : this.#enter(this.#bucketIndex, this.#part + 1);
+      const hasEntered = isLastPart
+        ? this.#enter(this.#bucketIndex + 1, 0)
+        : this.#enter(this.#bucketIndex, this.#part + 1);
       if (!hasEntered) return NEEDS_DISK;
     }
   }

@@ -121,9 +121,7 @@ export class Snapshot {
  */
 export function currentCursor(parts: EngineParts, range: KeyRange): Cursor {
   const { memtables, shelf } = parts;
-  const sources = [memtables.active, ...memtables.frozen].map(
-    ({ memtable }) => new MemtableCursor(memtable),
-  );
+  const sources = [memtables.active, ...memtables.frozen].map(({ memtable }) => new MemtableCursor(memtable));
   const runs = shelf.current.runs.map((run) => runCursor(run, parts, parts.blocks, false));
   return new BoundedCursor(new MergeCursor([...sources, ...runs]), range, []);
 }
