@@ -202,7 +202,14 @@ export async function composeParts(
     throw new DiskError('full', '', 'cannot start because the disk is full: free some disk space');
   }
   const parts = { ports, clock, engine, pacer, recordStore, expirer, sweep, collector, broker, stamps, holds };
-  return { ...parts, ...blockingParts(parts, actor), keyspace: new Keyspace(recordStore), identity: { actor, boot }, limits, buckets };
+  return {
+    ...parts,
+    ...blockingParts(parts, actor),
+    keyspace: new Keyspace(recordStore),
+    identity: { actor, boot },
+    limits,
+    buckets,
+  };
 }
 
 function blockingParts(
@@ -217,7 +224,9 @@ function treeSizesOf({ probe }: NodePorts, { treeSizes = DEFAULT_TREE_SIZES }: N
   return probe.planted('detached-member-found-in-index') ? { ...treeSizes, trustsIndex: true } : treeSizes;
 }
 
-function recordBugs({ probe }: NodePorts): Pick<RecordStoreParts, 'dropsSiblings' | 'reusesIds' | 'keepsType' | 'writeSetBug'> {
+function recordBugs({
+  probe,
+}: NodePorts): Pick<RecordStoreParts, 'dropsSiblings' | 'reusesIds' | 'keepsType' | 'writeSetBug'> {
   return {
     dropsSiblings: probe.planted('merge-drops-a-sibling'),
     reusesIds: probe.planted('collection-id-reused'),
