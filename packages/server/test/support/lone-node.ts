@@ -34,7 +34,10 @@ export class LoneNode implements AsyncDisposable {
     const runtime = await NodeRuntime.silent(options);
     const node = await compose(runtime.ports, runtime.listener, runtime.options);
     const resp = respOptions(options, runtime);
-    const server = new RespServer(node, runtime.ports.clock, { ...resp, random: settings.random ?? resp.random });
+    const server = new RespServer(node, runtime.ports.clock, {
+      ...resp,
+      ...(settings.random && { random: settings.random }),
+    });
     runtime.server = server;
     await server.listen();
     return new LoneNode(server, runtime, folder);

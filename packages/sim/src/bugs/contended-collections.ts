@@ -3,7 +3,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { ClusterRun } from '../cluster/cluster-run.ts';
 import type { Fault, FaultKind } from '../cluster/fault-plan.ts';
 import type { ClusterPlan } from '../cluster/plan.ts';
-import type { CollectionType } from '../collections/draw-commands.ts';
+import type { CollectionType } from '../cluster/collections/draw-commands.ts';
 import { SimRandom } from '../random.ts';
 
 const OPERATIONS = 30;

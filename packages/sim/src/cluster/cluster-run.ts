@@ -8,7 +8,7 @@ import { InvariantError } from '@torc/base/assert';
 import { groupBy } from '@torc/base/group-by';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { DEFAULT_HINT_POLICY } from '@torc/node/hints/hint-policy';
-import { CollectionLoad } from '../collections/collection-load.ts';
+import { CollectionLoad } from './collections/collection-load.ts';
 import { CALM_NETWORK, CRUEL_NETWORK } from '../network/settings.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';

@@ -9,7 +9,7 @@
  * A fourth pace, `hours`, is used only on request. It lasts for hours, with a fault in most minutes.
  */
 import type { Level } from '@torc/base/level';
-import { COLLECTION_TYPES } from '../collections/draw-commands.ts';
+import { COLLECTION_TYPES } from './collections/draw-commands.ts';
 import { SimRandom } from '../random.ts';
 import { drawChanges, drawFaults, type Fault, isChange } from './fault-plan.ts';
 import type {

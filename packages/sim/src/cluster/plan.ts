@@ -7,7 +7,7 @@
  */
 import type { Level } from '@torc/base/level';
 import type { DcCopies } from '@torc/cluster/topology/topology';
-import type { CollectionType } from '../collections/draw-commands.ts';
+import type { CollectionType } from './collections/draw-commands.ts';
 import { FAULT_KINDS, type Fault } from './fault-plan.ts';
 
 /**

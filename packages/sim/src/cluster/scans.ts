@@ -3,7 +3,7 @@
  * random node.
  */
 import type { Reply } from '@torc/wire/resp/reply';
-import { isCollectionKey } from '../collections/key-names.ts';
+import { isCollectionKey } from './collections/key-names.ts';
 import type { SimRandom } from '../random.ts';
 import { LATEST_DB } from './buckets.ts';
 import { isStrong, precedes, type Call, type CallLog, type Span } from './calls.ts';

@@ -14,6 +14,7 @@ const ENOUGH: ClusterRunResult = {
   operations: { writes: 1000, reads: 1000, applied: 2000, rejected: 0, unknown: 0, silent: 0 },
   contended: ['0/a', '1/a'],
   registers: { legal: 12, illegal: 0, undecided: 0 },
+  collections: {},
   faults: new Map([['kill', 10]]),
   reached: new Map([
     ['memtable-flushed', 1],

@@ -1,9 +1,9 @@
 /** A client that sends one transaction on collections at a time, each to a node of its choice. */
 import type { Level } from '@torc/base/level';
-import { LATEST_DB } from '../cluster/buckets.ts';
-import type { SimConnection } from '../cluster/sim-connection.ts';
-import type { SimMember } from '../cluster/sim-member.ts';
-import type { SimRandom } from '../random.ts';
+import { LATEST_DB } from '../buckets.ts';
+import type { SimConnection } from '../sim-connection.ts';
+import type { SimMember } from '../sim-member.ts';
+import type { SimRandom } from '../../random.ts';
 import type { CollectionLoad, KeyPair } from './collection-load.ts';
 import { CommandDraw, drawTimeout, wholeReads } from './draw-commands.ts';
 import type { Words } from './model/keys.ts';

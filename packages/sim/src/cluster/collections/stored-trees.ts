@@ -1,8 +1,8 @@
 /** Checks the collections that the members of a healed ring store. */
 import { DamageError } from '@torc/base/errors';
 import { checkCollections } from '@torc/node/collector/check-collections';
-import type { ClusterWorld } from '../cluster/cluster-world.ts';
-import type { SimMember } from '../cluster/sim-member.ts';
+import type { ClusterWorld } from '../cluster-world.ts';
+import type { SimMember } from '../sim-member.ts';
 
 const COLLECTED_WITHIN_MS = 60_000;
 const LOOK_EVERY_MS = 3000;

@@ -5,7 +5,7 @@
  * The search is cheap because the workload keeps histories short, with few clients and few unknown outcomes, and
  * because most replies fix the order. It never visits a state twice, and gives up after `MAX_STATES`.
  */
-import type { Span } from '../cluster/calls.ts';
+import type { Span } from '../calls.ts';
 import { runModel } from './model/commands.ts';
 import { Keys, type Result, type Words } from './model/keys.ts';
 

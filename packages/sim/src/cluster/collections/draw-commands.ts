@@ -1,5 +1,5 @@
 /** Draws the commands of the workload on collections. `model/commands.ts` must understand each of their forms. */
-import type { SimRandom } from '../random.ts';
+import type { SimRandom } from '../../random.ts';
 import type { Words } from './model/keys.ts';
 
 export const COLLECTION_TYPES = ['list', 'hash', 'set', 'zset', 'stream'] as const;

@@ -1,10 +1,10 @@
 /** Sends commands on collections alone, in MULTI or from a script, and interprets the replies. */
 import type { Level } from '@torc/base/level';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import type { Outcome } from '../checkers/queue-ledger.ts';
-import { textOf } from '../cluster/buckets.ts';
-import { type Answer, answerOf, isList, type Step } from '../cluster/requests.ts';
-import type { SimConnection } from '../cluster/sim-connection.ts';
+import type { Outcome } from '../../checkers/queue-ledger.ts';
+import { textOf } from '../buckets.ts';
+import { type Answer, answerOf, isList, type Step } from '../requests.ts';
+import type { SimConnection } from '../sim-connection.ts';
 import { normalize } from './model/commands.ts';
 import type { Result, Words } from './model/keys.ts';
 

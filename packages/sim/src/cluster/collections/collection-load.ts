@@ -6,13 +6,13 @@
  * 2. The job queues neither lose nor repeat an element.
  * 3. No reply reports a broken tree, and after healing every copy has valid trees and no unreachable page.
  */
-import { LATEST_DB, OTHER_DB } from '../cluster/buckets.ts';
-import { QueueLedger } from '../checkers/queue-ledger.ts';
-import type { CallLog } from '../cluster/calls.ts';
-import type { ClusterWorld } from '../cluster/cluster-world.ts';
-import type { ClusterPlan, CollectionsPlan, PacePlan } from '../cluster/plan.ts';
-import type { SimConnection } from '../cluster/sim-connection.ts';
-import type { SimRandom } from '../random.ts';
+import { LATEST_DB, OTHER_DB } from '../buckets.ts';
+import { QueueLedger } from '../../checkers/queue-ledger.ts';
+import type { CallLog } from '../calls.ts';
+import type { ClusterWorld } from '../cluster-world.ts';
+import type { ClusterPlan, CollectionsPlan, PacePlan } from '../plan.ts';
+import type { SimConnection } from '../sim-connection.ts';
+import type { SimRandom } from '../../random.ts';
 import { CollectionClient } from './collection-client.ts';
 import { type CollectionType, wholeReads } from './draw-commands.ts';
 import { describeTransaction, findOrder, type Transaction } from './find-order.ts';

@@ -1,8 +1,8 @@
 /** Tests the linearizability check for collections on small histories. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { findOrder, type Transaction } from '../../src/collections/find-order.ts';
-import type { Result } from '../../src/collections/model/keys.ts';
+import { findOrder, type Transaction } from '../../src/cluster/collections/find-order.ts';
+import type { Result } from '../../src/cluster/collections/model/keys.ts';
 
 /** Without a result, the outcome is unknown. */
 function call(from: number, to: number, command: string, ...results: Result[]): Transaction {
