@@ -11,4 +11,11 @@ export interface Allowed {
   readonly reason: string;
 }
 
-export const allowed: readonly Allowed[] = [];
+export const allowed: readonly Allowed[] = [
+  {
+    rule: 'function-length',
+    path: 'packages/commands/src/table/row.ts',
+    subject: 'command',
+    reason: 'One object literal must set every field, so that all commands share a hidden class.',
+  },
+];

@@ -181,17 +181,8 @@ export async function composeParts(
   const stamps = stampSource(ports, engine, clock);
   const actor = engine.state(STATE_ACTOR) || role.actor;
   const boot = Math.max(engine.state(STATE_BOOT) + 1, role.boot ?? 1);
-  // A version vector lists a node's writes as intervals of timestamps. Make the writes of this boot start a new
-  // interval instead of extending one from an earlier boot. Some writes of earlier boots may have been lost, and an
-  // extended interval would claim to include them.
-  const lineageFloor = keepFloor ? 0 : stamps.last + 1;
   const { limits, buckets } = options;
-  const treeSizes = treeSizesOf(ports, options);
-  const random = ports.random.fork('collections');
-  const recordStore = new RecordStore(
-    { engine, stamps, clock, limits, buckets, treeSizes, random, ...recordBugs(ports) },
-    { actor, lineageFloor },
-  );
+  const recordStore = newRecordStore({ ports, engine, stamps, clock }, options, actor);
   if (role.isAlone) engine.forgets(() => standaloneForgetRule(engine, clock, stamps));
   const holds = new KeyHolds({ clock: ports.clock, expiryClock: clock, recordStore });
   const expirer = new Expirer(engine, recordStore, broker, holds);
@@ -233,6 +224,21 @@ function recordBugs({
     keepsType: probe.planted('string-keeps-collection-type'),
     writeSetBug: plantedWriteSetBug(probe),
   };
+}
+
+function newRecordStore(
+  { ports, engine, stamps, clock }: Pick<NodeParts, 'engine' | 'stamps' | 'clock'> & { readonly ports: NodePorts },
+  options: NodeOptions,
+  actor: number,
+): RecordStore {
+  // A version vector lists a node's writes as intervals of timestamps. Make the writes of this boot start a new
+  // interval instead of extending one from an earlier boot. Some writes of earlier boots may have been lost, and an
+  // extended interval would claim to include them.
+  const lineageFloor = ports.probe.planted('lineage-floor-not-raised') ? 0 : stamps.last + 1;
+  const { limits, buckets } = options;
+  const treeSizes = treeSizesOf(ports, options);
+  const random = ports.random.fork('collections');
+  return new RecordStore({ engine, stamps, clock, limits, buckets, treeSizes, random, ...recordBugs(ports) }, { actor, lineageFloor });
 }
 
 function stampSource({ clock, probe }: NodePorts, engine: Engine, expiryClock: ExpiryClock): StampSource {

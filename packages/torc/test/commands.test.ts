@@ -1,6 +1,6 @@
 /** `command` and `listen` on an embedded node, an in-process cluster and a network client. */
 import assert from 'node:assert/strict';
-import { mkdtempDisposableSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -29,8 +29,8 @@ async function useCommands(store: Store, key: string): Promise<void> {
 }
 
 test('an embedded node runs commands, and shares its data with Redis clients', async () => {
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'torc-test-'));
-  const torc = await open(folder.path);
+  const folder = mkdtempSync(join(tmpdir(), 'torc-test-'));
+  const torc = await open(folder);
   try {
     await useCommands(torc, 'embedded');
     const { port } = await torc.listen();
@@ -43,6 +43,7 @@ test('an embedded node runs commands, and shares its data with Redis clients', a
     assert.equal(await popped, 'shared job');
   } finally {
     await torc.close();
+    rmSync(folder, { recursive: true });
   }
 });
 

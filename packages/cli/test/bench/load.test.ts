@@ -35,6 +35,7 @@ function storeOf(before: (request: number, values: Map<string, Buffer>) => Promi
     resolve: () => Promise.reject(new Error('not asked for')),
     publish: () => Promise.reject(new Error('not asked for')),
     eval: () => Promise.reject(new Error('not asked for')),
+    command: () => Promise.reject(new Error('not asked for')),
     subscribe: () => Promise.reject(new Error('not asked for')),
     close: () => Promise.resolve(),
   };

@@ -37,6 +37,7 @@ function ringOf(
     partitionBits,
     classes: [{ name: 'main', copies, copiesByDc }],
     buckets: [],
+    predatesCollections: true,
   });
 }
 

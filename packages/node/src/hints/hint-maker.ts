@@ -30,7 +30,7 @@ import { highestKnown, writeRecord } from '@torc/base/record/write';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import { textOfKey } from '../replication/copies/hint-records.ts';
-import { requireFewSiblings } from '../store/record-store.ts';
+import { requireFewSiblings } from '../store/sibling-limits.ts';
 import type { NextVersion } from '../store/views.ts';
 
 /**

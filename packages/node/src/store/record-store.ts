@@ -5,10 +5,8 @@
  * vector. Their records are encoded directly into the memtable (`record/single.ts`). All other writes take a slower
  * path that decodes the record into objects (`record/write.ts`). Both paths produce the same bytes.
  */
-import { ByteRange } from '@torc/base/byte-range';
 import { copyBytes, equalBytes } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
-import type { Random } from '@torc/base/ports/random';
 import { STRING } from '@torc/base/record/value-type';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import { decodeRecord, encodedBytes, encodeRecord, encodeRecordInto } from '@torc/base/record/codec';
@@ -43,30 +41,27 @@ import {
 } from '@torc/base/record/single';
 import { highestKnown, orderStampFor, writeRecord } from '@torc/base/record/write';
 import { cutCopy } from '@torc/base/slab';
-import { Collection } from '@torc/collections/collection';
+import type { Collection } from '@torc/collections/collection';
 import type { Draft } from '@torc/collections/pages/draft';
-import type { CollectionId, Identity } from '@torc/collections/pages/page-store';
-import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
 import type { Engine } from '@torc/storage/engine';
 import { ADDS_VALUE, ENTRY_HEADER_BYTES, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
 import { type EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { FROM_ACTIVE, RecordView } from '@torc/storage/read/record-view';
-import { distinctVersions, liveSiblings } from '@torc/base/record/fate';
-import { PEER_LIMITS } from '@torc/wire/peer/limits';
+import { liveSiblings } from '@torc/base/record/fate';
 import type { NodeLimits } from '../options.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { CollectionGate } from './collections/collection-gate.ts';
-import { CollectionStore } from './collections/collection-store.ts';
+import { StoredCollections, type StoredCollectionsParts } from './collections/stored-collections.ts';
 import { GarbageQueue } from './collections/garbage-queue.ts';
 import { StampAliases } from './collections/stamp-aliases.ts';
 import { Patcher } from './collections/patcher.ts';
 import { StoredPages } from './collections/stored-pages.ts';
 import { RunningCommand } from './running-command.ts';
+import { requireFewSiblings } from './sibling-limits.ts';
 import { orderStampIn } from './order-stamp.ts';
 import type { StampSource } from '../time/stamp-source.ts';
 import { type NextVersion, type ReadView, ValueCopier } from './views.ts';
 import { Scratch, WriteSet, type WriteTotals } from './write-set.ts';
-import type { Bucket } from '../bucket.ts';
 import type { WriteSetBug } from './write-set-bugs.ts';
 
 export interface RecordStoreIdentity {
@@ -80,19 +75,12 @@ export interface RecordStoreIdentity {
   readonly lineageFloor: number;
 }
 
-export interface RecordStoreParts {
+export interface RecordStoreParts extends StoredCollectionsParts {
   readonly engine: Engine;
-  readonly stamps: StampSource;
   readonly clock: ExpiryClock;
   readonly limits: NodeLimits;
-  readonly buckets: readonly Bucket[];
-  readonly treeSizes: TreeSizes;
-  /** The source of the collections' hash seeds. */
-  readonly random: Random;
   /** Injects a bug, to test the simulator's checkers: a merge keeps at most two siblings. */
   readonly dropsSiblings?: boolean;
-  /** Injects a bug: all collections that a node creates at one position have the same id. */
-  readonly reusesIds?: boolean;
   /** Injects another bug: a string that replaces a collection keeps its type. */
   readonly keepsType?: boolean;
   readonly writeSetBug?: WriteSetBug | undefined;
@@ -113,7 +101,6 @@ export class RecordStore {
   readonly #siblingBuckets: ReadonlySet<number>;
   readonly #version: BlindVersion;
   readonly #dropsSiblings: boolean;
-  readonly #reusesIds: boolean;
   readonly #keepsType: boolean;
   readonly #view = new RecordView();
   /**
@@ -127,9 +114,8 @@ export class RecordStore {
   readonly garbage: GarbageQueue = new GarbageQueue();
   readonly stampAliases: StampAliases = new StampAliases();
   readonly #patcher: Patcher;
-  readonly treeSizes: TreeSizes;
+  readonly collections: StoredCollections;
   readonly writeSetBug: WriteSetBug | undefined;
-  readonly #random: Random;
   readonly mayBeStale = false;
   /**
    * If set, called with the key of every write. A database swap uses it to track the keys written while it lists the
@@ -155,15 +141,13 @@ export class RecordStore {
     this.running = new RunningCommand(parts.engine);
     this.#patcher = new Patcher(parts.engine, this.running);
     this.pages = new StoredPages(parts.engine, this.running, this.#patcher, identity.actor);
-    this.treeSizes = parts.treeSizes;
+    this.collections = new StoredCollections(parts, this.pages, this.gate, identity.actor);
     this.writeSetBug = parts.writeSetBug;
-    this.#random = parts.random;
     this.#stamps = parts.stamps;
     this.#clock = parts.clock;
     this.#limits = parts.limits;
     this.#siblingBuckets = new Set(parts.buckets.filter((one) => one.conflict === 'siblings').map(({ db }) => db));
     this.#dropsSiblings = parts.dropsSiblings === true;
-    this.#reusesIds = parts.reusesIds === true;
     this.#keepsType = parts.keepsType === true;
     this.#version = {
       ...identity,
@@ -213,34 +197,9 @@ export class RecordStore {
     return true;
   }
 
-  /** Opens the collection whose head has just been read into `view`. It cannot be changed without a write set. */
-  collection(key: EngineKey, { bytes, words, valueStart, valueEnd, type, expiresAtMs }: ReadView): Collection {
-    const head =
-      words === undefined
-        ? this.pages.copy(bytes, valueStart, valueEnd)
-        : new ByteRange(bytes, words, valueStart, valueEnd);
-    return new Collection(new CollectionStore(this, undefined, { key, type, expiresAtMs, isNew: false }), head, false);
-  }
-
-  readPage(db: number, id: CollectionId, number: number): ByteRange | undefined {
-    return this.pages.read(db, id, number, false);
-  }
-
-  /** Throws a `Refusal` if the database cannot hold collections. */
-  requireCollections(db: number): void {
-    this.gate.require();
-    if (this.#siblingBuckets.has(db)) {
-      throw new Refusal('unsupported', 'this database keeps siblings, so it holds only strings: select another one');
-    }
-  }
-
-  /** Returns an identity that no collection has had. Reserving its timestamp may sync the commit log. */
-  newIdentity(position: number): Identity {
-    const seen = { highest: 0 };
-    this.#stamps.prepare(seen);
-    const [seed0, seed1] = [this.#random.uint32() | 0, this.#random.uint32() | 0];
-    const stamp = this.#reusesIds ? 1 : this.#stamps.next(seen);
-    return { position, actor: this.#identity.actor, stamp, seed0, seed1 };
+  /** See `StoredCollections.open`. */
+  collection(key: EngineKey, view: ReadView): Collection {
+    return this.collections.open(key, view);
   }
 
   /**
@@ -625,18 +584,4 @@ export function changeOf(before: boolean, after: boolean): number {
 function isValue(record: TorcRecord | undefined): boolean {
   const winner = record?.siblings[0];
   return winner !== undefined && winner.tombstone !== true;
-}
-
-/** Throws a `Refusal` if the record has more than `maxSiblings` versions, or does not fit into a peer message. */
-export function requireFewSiblings(record: TorcRecord, recordBytes: number, maxSiblings: number): void {
-  if (distinctVersions(record.siblings).length > maxSiblings) {
-    throw new Refusal(
-      'too-many-siblings',
-      `the key would exceed the limit of ${maxSiblings} siblings: read and merge them, then write with the context`,
-    );
-  }
-  if (recordBytes > PEER_LIMITS.recordBytes) {
-    const text = `the key's siblings would exceed the limit of ${PEER_LIMITS.recordBytes} bytes: read and merge them, then write with the context`;
-    throw new Refusal('too-many-siblings', text);
-  }
 }

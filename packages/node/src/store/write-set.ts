@@ -186,7 +186,7 @@ export class WriteSet implements PageReader, PageEditor {
   }
 
   get treeSizes(): TreeSizes {
-    return this.#store.treeSizes;
+    return this.#store.collections.treeSizes;
   }
 
   readPage(db: number, id: CollectionId, number: number): ByteRange | undefined {
@@ -223,7 +223,7 @@ export class WriteSet implements PageReader, PageEditor {
     const previous = this.#findFrom(collision, key);
     if (previous?.draft !== undefined && !isNew) return this.#withinLimits(previous.draft);
     if (isNew) {
-      store.requireCollections(key.bucket);
+      store.collections.requireAllowed(key.bucket);
       store.requireSizes(key.end - key.start, 0);
     } else this.#editsOldHead = true;
     const draft = new Draft(this.#journal, content);
@@ -234,7 +234,7 @@ export class WriteSet implements PageReader, PageEditor {
   }
 
   newIdentity(_db: number, position: number): Identity {
-    const identity = this.#store.newIdentity(position);
+    const identity = this.#store.collections.newIdentity(position);
     this.#requireNoRollback();
     return identity;
   }

@@ -5,7 +5,7 @@ import { Refusal, type RefusalCode } from '@torc/base/errors';
 import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { KEEP, WRITE, type Change } from '../../src/store/keyspace.ts';
-import { requireFewSiblings } from '../../src/store/record-store.ts';
+import { requireFewSiblings } from '../../src/store/sibling-limits.ts';
 import { ReadView } from '../../src/store/views.ts';
 import { asBytes, NodeWorld, OPTIONS } from '../support/node-world.ts';
 

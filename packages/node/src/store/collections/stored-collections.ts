@@ -1,0 +1,68 @@
+/** Opens a node's collections for reading, and decides whether and under which id a new one may be created. */
+import { ByteRange } from '@torc/base/byte-range';
+import { Refusal } from '@torc/base/errors';
+import type { Random } from '@torc/base/ports/random';
+import { Collection } from '@torc/collections/collection';
+import type { CollectionId, Identity } from '@torc/collections/pages/page-store';
+import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
+import type { EngineKey } from '@torc/storage/key';
+import type { Bucket } from '../../bucket.ts';
+import type { StampSource } from '../../time/stamp-source.ts';
+import type { ReadView } from '../views.ts';
+import type { CollectionGate } from './collection-gate.ts';
+import { CollectionStore, type PageReader } from './collection-store.ts';
+import type { StoredPages } from './stored-pages.ts';
+
+export interface StoredCollectionsParts {
+  readonly stamps: StampSource;
+  readonly buckets: readonly Bucket[];
+  readonly treeSizes: TreeSizes;
+  /** The source of the collections' hash seeds. */
+  readonly random: Random;
+  /** Injects a bug: all collections that a node creates at one position have the same id. */
+  readonly reusesIds?: boolean;
+}
+
+export class StoredCollections implements PageReader {
+  readonly treeSizes: TreeSizes;
+  readonly #parts: StoredCollectionsParts;
+  readonly #pages: StoredPages;
+  readonly #gate: CollectionGate;
+  readonly #actor: number;
+
+  constructor(parts: StoredCollectionsParts, pages: StoredPages, gate: CollectionGate, actor: number) {
+    this.treeSizes = parts.treeSizes;
+    this.#parts = parts;
+    this.#pages = pages;
+    this.#gate = gate;
+    this.#actor = actor;
+  }
+
+  /** Opens the collection whose head has just been read into `view`. It cannot be changed without a write set. */
+  open(key: EngineKey, { bytes, words, valueStart, valueEnd, type, expiresAtMs }: ReadView): Collection {
+    const head =
+      words === undefined ? this.#pages.copy(bytes, valueStart, valueEnd) : new ByteRange(bytes, words, valueStart, valueEnd);
+    return new Collection(new CollectionStore(this, undefined, { key, type, expiresAtMs, isNew: false }), head, false);
+  }
+
+  readPage(db: number, id: CollectionId, number: number): ByteRange | undefined {
+    return this.#pages.read(db, id, number, false);
+  }
+
+  /** Throws a `Refusal` if the database cannot hold collections. */
+  requireAllowed(db: number): void {
+    this.#gate.require();
+    if (this.#parts.buckets.some((bucket) => bucket.db === db && bucket.conflict === 'siblings')) {
+      throw new Refusal('unsupported', 'this database keeps siblings, so it holds only strings: select another one');
+    }
+  }
+
+  /** Returns an identity that no collection has had. Reserving its timestamp may sync the commit log. */
+  newIdentity(position: number): Identity {
+    const { random, reusesIds, stamps } = this.#parts;
+    const seen = { highest: 0 };
+    stamps.prepare(seen);
+    const [seed0, seed1] = [random.uint32() | 0, random.uint32() | 0];
+    return { position, actor: this.#actor, stamp: reusesIds === true ? 1 : stamps.next(seen), seed0, seed1 };
+  }
+}
