@@ -238,7 +238,10 @@ function newRecordStore(
   const { limits, buckets } = options;
   const treeSizes = treeSizesOf(ports, options);
   const random = ports.random.fork('collections');
-  return new RecordStore({ engine, stamps, clock, limits, buckets, treeSizes, random, ...recordBugs(ports) }, { actor, lineageFloor });
+  return new RecordStore(
+    { engine, stamps, clock, limits, buckets, treeSizes, random, ...recordBugs(ports) },
+    { actor, lineageFloor },
+  );
 }
 
 function stampSource({ clock, probe }: NodePorts, engine: Engine, expiryClock: ExpiryClock): StampSource {

@@ -32,7 +32,9 @@ export const object: Container = {
       run(call): void {
         const { reply, view } = call;
         if (!readKey(call, 2)) return reply.null();
-        reply.text(view.type === STRING ? encodingOf(view.bytes, view.valueStart, view.valueEnd) : collectionEncoding(call));
+        reply.text(
+          view.type === STRING ? encodingOf(view.bytes, view.valueStart, view.valueEnd) : collectionEncoding(call),
+        );
       },
     },
     freq: {

@@ -1,4 +1,6 @@
-/** Parses and prints scores as Redis 7.0 does, with C's `strtod` and `%.17g`. Short numbers take a path without strings. */
+/**
+ * Parses and prints scores as Redis 7.0 does, with C's `strtod` and `%.17g`. Short numbers take a path without strings.
+ */
 import { formatNumber } from '@torc/lua/numbers/format';
 import { parseNumberPrefix } from '@torc/lua/numbers/parse';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';

@@ -27,7 +27,14 @@ export function streamKeys(args: CommandArgs): number[] {
 }
 
 export function parseReadOptions(args: CommandArgs, hasGroup: boolean, isScript = false): ReadOptions {
-  const options: ReadOptions = { limit: Infinity, timeoutMs: undefined, groupArg: 0, needsAck: true, firstKey: 0, keyCount: 0 };
+  const options: ReadOptions = {
+    limit: Infinity,
+    timeoutMs: undefined,
+    groupArg: 0,
+    needsAck: true,
+    firstKey: 0,
+    keyCount: 0,
+  };
   let arg = 1;
   while (arg + 1 >= args.count || !isWord(args, arg, 'streams')) {
     const rest = args.count - arg - 1;

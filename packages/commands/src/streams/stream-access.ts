@@ -38,7 +38,8 @@ export function requireGroup(call: Call): StreamGroup {
 /** Returns the group of `NAME SUBCOMMAND key group ...`. */
 export function requireSubcommandGroup(call: Call, stream: Stream): StreamGroup {
   return (
-    findGroup(call, stream, 3) ?? abort(`NOGROUP No such consumer group '${call.text(3)}' for key name '${call.text(2)}'`)
+    findGroup(call, stream, 3) ??
+    abort(`NOGROUP No such consumer group '${call.text(3)}' for key name '${call.text(2)}'`)
   );
 }
 

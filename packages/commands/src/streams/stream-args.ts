@@ -33,7 +33,12 @@ export function amountAt(args: CommandArgs, arg: number, error: string = NOT_AN_
 }
 
 /** Parses `ms` or `ms-sequence`, after the argument's first `skipBytes`. */
-export function parseId(args: CommandArgs, arg: number, defaultSequence: Long = 0, skipBytes = 0): StreamId | undefined {
+export function parseId(
+  args: CommandArgs,
+  arg: number,
+  defaultSequence: Long = 0,
+  skipBytes = 0,
+): StreamId | undefined {
   const { bytes } = args;
   const start = (args.starts[arg] as number) + skipBytes;
   const end = args.ends[arg] as number;

@@ -45,7 +45,13 @@ export function replyEntry(reply: ReplyBuffer, id: StreamId, entry: Span | undef
 }
 
 /** Writes an array of `count` entries, starting at rank `first`. */
-export function* replyEntries(reply: ReplyBuffer, stream: Stream, first: number, count: number, isReversed = false): Steps {
+export function* replyEntries(
+  reply: ReplyBuffer,
+  stream: Stream,
+  first: number,
+  count: number,
+  isReversed = false,
+): Steps {
   reply.array(count);
   if (count === 0) return;
   const cursor = stream.cursorAt(first);

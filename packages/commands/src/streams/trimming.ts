@@ -30,7 +30,8 @@ export class Trimming {
   /** Checks the combination of the options. */
   validate(isRequired: boolean): void {
     if (this.#threshold === undefined) {
-      if ((this.#limit ?? 0) > 0) abort('ERR syntax error, LIMIT cannot be used without specifying a trimming strategy');
+      if ((this.#limit ?? 0) > 0)
+        abort('ERR syntax error, LIMIT cannot be used without specifying a trimming strategy');
       if (isRequired) abort('ERR syntax error, XTRIM must be called with a trimming strategy');
     }
     if (this.#limit !== undefined && !this.#isApproximate) {

@@ -90,7 +90,11 @@ function* listGroups(call: Call): Steps {
   }
 }
 
-function writeProgress(reply: ReplyBuffer, { lastDeliveredId, entriesRead }: StreamGroup, progress: StreamProgress): void {
+function writeProgress(
+  reply: ReplyBuffer,
+  { lastDeliveredId, entriesRead }: StreamGroup,
+  progress: StreamProgress,
+): void {
   replyId(field(reply, 'last-delivered-id'), lastDeliveredId);
   writeIfKnown(field(reply, 'entries-read'), entriesRead);
   writeIfKnown(field(reply, 'lag'), progress.lag(lastDeliveredId, entriesRead));
@@ -124,7 +128,8 @@ function* describeStream(call: Call): Steps {
   yield* replyEntries(field(reply, 'entries'), stream, 0, Math.min(length, limit));
   field(reply, 'groups').array(groupCount);
   const progress = new StreamProgress(stream);
-  for (let rank = 0; rank < groupCount; rank += 1) yield* writeGroup(reply, StreamGroup.at(stream, rank), progress, limit);
+  for (let rank = 0; rank < groupCount; rank += 1)
+    yield* writeGroup(reply, StreamGroup.at(stream, rank), progress, limit);
 }
 
 /** Returns the maximum length of each list of entries, or `undefined` without FULL. */

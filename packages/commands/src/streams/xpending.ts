@@ -23,7 +23,11 @@ export const xpending: Row = {
 };
 
 /** Visits the pending entries with these ranks, until `visit` returns false. */
-export function* visitPending(group: StreamGroup, { first, count }: Ranks, visit: (pending: Pending) => boolean): Steps {
+export function* visitPending(
+  group: StreamGroup,
+  { first, count }: Ranks,
+  visit: (pending: Pending) => boolean,
+): Steps {
   const cursor = group.cursorAt(first);
   for (let done = 1; done <= count && visit(group.pendingAt(cursor)); done += 1) {
     cursor.next();

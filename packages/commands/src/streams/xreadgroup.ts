@@ -105,7 +105,13 @@ function* deliver(call: Call, group: StreamGroup, owner: Consumer | undefined, f
 }
 
 /** Writes the consumer's pending entries with IDs above `after`. */
-function* redeliver({ node, reply }: Call, group: StreamGroup, consumer: Consumer, after: StreamId, limit: number): Steps {
+function* redeliver(
+  { node, reply }: Call,
+  group: StreamGroup,
+  consumer: Consumer,
+  after: StreamId,
+  limit: number,
+): Steps {
   const from = after.next();
   if (from === undefined) return reply.array(0);
   const ranks = group.pendingRanks(consumer, from);

@@ -4,7 +4,8 @@
  *
  * 1. The command's changes to keys are applied in one turn, or never. Pages of a new collection may be stored earlier,
  *    because no head refers to them yet.
- * 2. A write that does not wait, such as a hint, ends the hold as `outdated`. An open hold has thus seen no stale value.
+ * 2. A write that does not wait, such as a hint, ends the hold as `outdated`. An open hold has thus seen no stale
+ *    value.
  * 3. Time stands still for a hold, and held keys do not expire.
  */
 import type { Identity } from '@torc/collections/pages/page-store';

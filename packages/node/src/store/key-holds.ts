@@ -46,7 +46,9 @@ export class KeyHolds {
   busyMs = 5000;
   /** The id stamps of the collections that long commands are building. They have pages, but no head yet. */
   readonly building: Set<number> = new Set();
-  /** The holds of commands that run in slices (`command-hold.ts`). `all`, `open` and `covering` concern only scripts. */
+  /**
+   * The holds of commands that run in slices (`command-hold.ts`). `all`, `open` and `covering` concern only scripts.
+   */
   commands: readonly CommandHold[] = [];
   /** Called for a collection that has pages, and that its command has stopped building. */
   onAbandoned: (db: number, identity: Identity) => void = () => {};

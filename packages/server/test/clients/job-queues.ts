@@ -135,7 +135,9 @@ export class QueueRun implements Disposable {
   }
 }
 
-/** Starts a ring like that of `npm start`. Its first node leads nothing, so its clients survive every leader's death. */
+/**
+ * Starts a ring like that of `npm start`. Its first node leads nothing, so its clients survive every leader's death.
+ */
 export async function startRing(): Promise<TorcRing> {
   const ring = await TorcRing.start(3, undefined, '--unsharded', '1-15');
   using client = await RawClient.connect(ring.node(1).port);

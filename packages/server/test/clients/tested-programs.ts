@@ -80,8 +80,20 @@ export const TESTED_PROGRAMS: readonly TestedProgram[] = [
     library: name,
   })),
   { ...LOCKS, name: 'redlock', library: 'redlock' },
-  { ...JOBS, name: 'BullMQ', library: 'bullmq', environment: 'node', covers: `delays, retries, priorities, flows, events; ${JOBS.covers}` },
-  { ...JOBS, name: 'Celery', library: 'celery', environment: 'python', covers: `broker and result backend; ${JOBS.covers}` },
+  {
+    ...JOBS,
+    name: 'BullMQ',
+    library: 'bullmq',
+    environment: 'node',
+    covers: `delays, retries, priorities, flows, events; ${JOBS.covers}`,
+  },
+  {
+    ...JOBS,
+    name: 'Celery',
+    library: 'celery',
+    environment: 'python',
+    covers: `broker and result backend; ${JOBS.covers}`,
+  },
   { ...JOBS, name: 'RQ', library: 'rq', environment: 'python' },
   { ...JOBS, name: 'Sidekiq', library: 'sidekiq', environment: 'system' },
   {

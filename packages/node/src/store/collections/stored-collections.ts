@@ -41,7 +41,9 @@ export class StoredCollections implements PageReader {
   /** Opens the collection whose head has just been read into `view`. It cannot be changed without a write set. */
   open(key: EngineKey, { bytes, words, valueStart, valueEnd, type, expiresAtMs }: ReadView): Collection {
     const head =
-      words === undefined ? this.#pages.copy(bytes, valueStart, valueEnd) : new ByteRange(bytes, words, valueStart, valueEnd);
+      words === undefined
+        ? this.#pages.copy(bytes, valueStart, valueEnd)
+        : new ByteRange(bytes, words, valueStart, valueEnd);
     return new Collection(new CollectionStore(this, undefined, { key, type, expiresAtMs, isNew: false }), head, false);
   }
 

@@ -38,7 +38,9 @@ export const STREAM: Suite = {
   group: 'stream',
   type: 'stream',
   grow: (key, draw) =>
-    draw.random.chance(85) ? ['XADD', key, '5-*', ...fields(draw)] : ['XGROUP', 'CREATE', key, group(draw), '0', 'MKSTREAM'],
+    draw.random.chance(85)
+      ? ['XADD', key, '5-*', ...fields(draw)]
+      : ['XGROUP', 'CREATE', key, group(draw), '0', 'MKSTREAM'],
   dump: (key) => [
     ['XRANGE', key, '-', '+'],
     ['XINFO', 'STREAM', key, 'FULL', 'COUNT', '0'],
@@ -141,5 +143,8 @@ function timesAt(isIdle: (path: readonly number[]) => boolean): Rule {
         agree(part, redis.parts[at] as ReplyTree, [...path, at]),
     );
   };
-  return { why: 'times depend on the clock, and Torc has no radix tree', allows: (torc, redis, sent) => agree(torc, redis, []) || QUOTED_NAMES.allows(torc, redis, sent) };
+  return {
+    why: 'times depend on the clock, and Torc has no radix tree',
+    allows: (torc, redis, sent) => agree(torc, redis, []) || QUOTED_NAMES.allows(torc, redis, sent),
+  };
 }
