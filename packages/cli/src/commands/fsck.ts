@@ -5,8 +5,9 @@ import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { nameOf, type Holder } from '@torc/server/directory/lock-holder';
 import { damagedMemberFiles, memberFileCure } from '@torc/server/join/member-files';
 import type { Finding } from '@torc/storage/inspect/findings';
-import { fsckDirectory, type FsckReport } from '@torc/storage/inspect/fsck';
+import { fsckDirectory, type FsckCounts, type FsckReport } from '@torc/storage/inspect/fsck';
 import { Command } from 'commander';
+import { collectionFindings, NO_COLLECTIONS } from '../inspect-text/collection-findings.ts';
 import { DAMAGED, NOT_LOOKED_AT, offline, SOUND } from '../offline.ts';
 import { printJson } from '../print-json.ts';
 import type { ReadOnlyDisk } from '../read-only-disk.ts';
@@ -20,10 +21,16 @@ interface FsckFlags {
   readonly force: boolean;
 }
 
+interface Report extends FsckReport {
+  readonly checked: FsckCounts & { readonly collections: number; readonly pages: number };
+}
+
 export function fsckCommand(): Command {
   const command = new Command('fsck')
     .summary('check a data directory for damage')
-    .description('Check every file and record in a data directory for damage. The directory is not modified.')
+    .description(
+      'Check every file, record and collection in a data directory for damage. The directory is not modified.',
+    )
     .argument('<directory>', 'data directory of a stopped node, or a copy of one')
     .option('--json', 'print the report as JSON', false)
     .option('--no-progress', 'do not show progress on standard error')
@@ -51,7 +58,15 @@ function fsck(directory: string, disk: ReadOnlyDisk, flags: FsckFlags, user: Hol
   }
   const line = statusLine(flags.progress);
   const data = fsckDirectory(disk, new NativeCompressor(), (done, total) => line.show(() => shareText(done, total)));
-  const report = { ...data, errors: [...data.errors, ...damagedMemberFiles(disk).map(memberFinding)] };
+  // Damaged files would only be reported a second time, as missing pages.
+  const { findings, ...counts } = data.errors.length === 0 ? collectionFindings(disk) : NO_COLLECTIONS;
+  const found = (severity: Finding['severity']): Finding[] => findings.filter((one) => one.severity === severity);
+  const report: Report = {
+    errors: [...data.errors, ...found('error'), ...damagedMemberFiles(disk).map(memberFinding)],
+    warnings: [...data.warnings, ...found('warning')],
+    notes: [...data.notes, ...found('note')],
+    checked: { ...data.checked, ...counts },
+  };
   line.end();
   if (flags.json) printJson({ directory, inUseBy: user?.pid ?? null, ...report });
   else process.stdout.write(fsckText(directory, report));
@@ -69,7 +84,7 @@ function memberFinding({ path, offset, message }: DamageError): Finding {
   };
 }
 
-function fsckText(directory: string, { errors, warnings, notes, checked }: FsckReport): string {
+function fsckText(directory: string, { errors, warnings, notes, checked }: Report): string {
   const all = [...errors, ...warnings, ...notes];
   const counts = [
     countText(checked.tables, 'table'),
@@ -77,6 +92,9 @@ function fsckText(directory: string, { errors, warnings, notes, checked }: FsckR
     countText(checked.entries, 'entry').replace(/entrys$/, 'entries'),
     countText(checked.segments, 'log segment'),
     countText(checked.batches, 'batch').replace(/batchs$/, 'batches'),
+    ...(checked.collections + checked.pages > 0
+      ? [countText(checked.collections, 'collection'), countText(checked.pages, 'page')]
+      : []),
     sizeText(checked.bytes),
   ];
   const verdict = `${countText(errors.length, 'error')}, ${countText(warnings.length, 'warning')}, ${countText(notes.length, 'note')}`;

@@ -1,11 +1,16 @@
-/** `torc get`: prints the value of a key, or all of its versions. */
+/** `torc get`: prints the value of a key, the elements of a collection, or all versions of a key. */
 import process from 'node:process';
 import type { Level } from '@torc/base/level';
+import { TorcError, UnknownOutcome } from '@torc/client/api/errors';
+import type { Store } from '@torc/client/api/store';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { ask, type Asked } from '../ask-node.ts';
 import { addKeyOptions, keyOf, type KeyFlags } from '../flags/data-flags.ts';
+import { wholeIn } from '../flags/flag-values.ts';
+import { COLLECTION_READERS, type Send } from '../keys/collection-reader.ts';
+import { printCollection } from '../keys/print-collection.ts';
 import { jsonBytes, quoted } from '../keys/shown-bytes.ts';
 import { shownReading } from '../keys/shown-reading.ts';
 import { withStore } from '../keys/with-store.ts';
@@ -15,16 +20,22 @@ import { teach } from '../teach.ts';
 
 interface GetFlags extends KeyFlags {
   readonly siblings: boolean;
+  readonly limit: number;
 }
 
 export function getCommand(): Command {
   const command = new Command('get')
     .summary('print the value of a key')
     .description(
-      'Print the value of a key. On a terminal, binary data is escaped. A pipe or file receives the exact bytes, without a trailing newline.',
+      'Print the value of a key. On a terminal, binary data is escaped. A pipe or file receives the exact bytes, without a trailing newline. A hash, list, set, sorted set or stream is printed with one element per line, its parts separated by tabs and quoted where necessary.',
     )
     .argument('<key>')
-    .option('--siblings', 'list all versions of the key, starting with the one that a read returns', false);
+    .option('--siblings', 'list all versions of the key, starting with the one that a read returns', false)
+    .addOption(
+      new Option('--limit <number>', 'print at most this many elements of a collection')
+        .default(Number.MAX_SAFE_INTEGER, 'all')
+        .argParser(wholeIn(1, 1e12)),
+    );
   addKeyOptions(command);
   teach(command, {
     examples: [
@@ -35,6 +46,7 @@ export function getCommand(): Command {
     ],
     notes: [
       'The JSON output has the fields key, values, context and versions. The context identifies the versions that were read; pass it to torc put --context to replace exactly those.',
+      'A collection also has the fields type, length and elements, and no context. It is read in pages, so concurrent writes can cause gaps or repetitions.',
     ],
   });
   return command.action(get);
@@ -45,9 +57,11 @@ async function get(name: string, flags: GetFlags): Promise<void> {
   await withStore(flags, async (store) => {
     const key = keyOf(name, flags);
     const [reading, versions] = await Promise.all([
-      store.read(key, level === undefined ? {} : { level }),
+      store.read(key, level === undefined ? {} : { level }).catch(unlessWrongType),
       siblings ? versionsOf(flags, key, level) : versionsIfKnown(flags, key),
     ]);
+    if (reading === undefined)
+      return getCollection(store, key, flags, typeof versions === 'string' ? undefined : versions);
     if (json) {
       const { values, context } = reading;
       const shown = typeof versions === 'string' ? null : versions.map(versionJson);
@@ -65,6 +79,38 @@ async function get(name: string, flags: GetFlags): Promise<void> {
     process.stderr.write(printed.err);
     return printed.code;
   });
+}
+
+function unlessWrongType(error: unknown): undefined {
+  if (!(error instanceof TorcError && error.message.startsWith('WRONGTYPE'))) throw error;
+}
+
+async function getCollection(
+  store: Store,
+  key: Uint8Array,
+  flags: GetFlags,
+  versions: readonly Version[] | undefined,
+): Promise<number> {
+  const { level, json, limit, siblings } = flags;
+  const send: Send = (words) => store.command(words, level === undefined ? {} : { level }).catch(failRead);
+  const type = String(await send(['TYPE', key]));
+  const reader = COLLECTION_READERS[type];
+  if (reader === undefined) throw new TorcError('invalid', `the type of ${quoted(key)} is now ${type}: try again`);
+  if (siblings && !json && versions !== undefined) {
+    const rows = versions.map((version, at) => ({ ...versionRow(version), ...(at === 0 && { VALUE: `a ${type}` }) }));
+    process.stdout.write(renderTable(rows));
+    return 0;
+  }
+  const jsonFields = json
+    ? { key: jsonBytes(key), values: [], versions: versions?.map(versionJson) ?? null }
+    : undefined;
+  await printCollection(send, { key, type, reader, limit, jsonFields });
+  return 0;
+}
+
+/** The library treats every command as a write, whose outcome is unknown if its reply is lost. */
+function failRead(error: unknown): never {
+  throw error instanceof UnknownOutcome ? new TorcError('timed-out', 'a reply was lost') : error;
 }
 
 /** Like `versionsOf`, but tolerates failure: a value that was read is printed even if its siblings cannot be listed. */
@@ -89,7 +135,7 @@ function versionJson({ dot, value, expiresAtMs }: Version): object {
 interface Version {
   /** Identifies the write by its node and timestamp, as `node:stamp`. */
   readonly dot: string;
-  /** `undefined` for a tombstone. */
+  /** `undefined` for a tombstone or a collection. */
   readonly value: Uint8Array | undefined;
   /** 0 if the version never expires. */
   readonly expiresAtMs: number;

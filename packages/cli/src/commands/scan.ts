@@ -2,9 +2,13 @@
 import { once } from 'node:events';
 import process from 'node:process';
 import { Glob } from '@torc/base/glob';
+import { AskError } from '@torc/server/net/ask-server';
+import { ErrorReply } from '@torc/wire/resp/reply';
 import { Command, Option } from 'commander';
+import { ask } from '../ask-node.ts';
 import { addDataOptions, levelOption, keyOf, type KeyFlags } from '../flags/data-flags.ts';
 import { wholeIn } from '../flags/flag-values.ts';
+import { COLLECTION_READERS } from '../keys/collection-reader.ts';
 import { jsonBytes, printable } from '../keys/shown-bytes.ts';
 import { FAILED, withStore } from '../keys/with-store.ts';
 import { teach } from '../teach.ts';
@@ -12,6 +16,7 @@ import { teach } from '../teach.ts';
 interface ScanFlags extends KeyFlags {
   readonly prefix?: string;
   readonly match?: string;
+  readonly type?: string;
   readonly limit: number;
   readonly count: boolean;
 }
@@ -30,6 +35,11 @@ export function scanCommand(): Command {
         '--match <pattern>',
         'list only keys that match a Redis glob pattern: * is any text, ? is one byte, [a-z] is one byte in a range',
       ).conflicts('prefix'),
+    )
+    .addOption(
+      new Option('--type <type>', 'list only keys of this type')
+        .choices(['string', ...Object.keys(COLLECTION_READERS)])
+        .conflicts('level'),
     )
     .addOption(
       new Option('--limit <number>', 'stop after this many keys').default(NO_LIMIT, 'all').argParser(wholeIn(1, 1e12)),
@@ -53,11 +63,15 @@ export function scanCommand(): Command {
 }
 
 async function scan(flags: ScanFlags): Promise<void> {
-  const { limit, count, level } = flags;
+  const { limit, count, level, type } = flags;
   await withStore(flags, async (store) => {
     const { prefix, glob } = wantedOf(flags);
     let shown = 0;
-    for await (const key of store.scan({ prefix, ...(level === undefined ? {} : { level }) })) {
+    const keys =
+      type === undefined
+        ? store.scan({ prefix, ...(level === undefined ? {} : { level }) })
+        : keysOfType(flags, prefix, type);
+    for await (const key of keys) {
       if (glob?.matches(key, 0, key.length) === false) continue;
       shown += 1;
       if (!count && !process.stdout.write(lineOf(key, flags))) await once(process.stdout, 'drain');
@@ -66,6 +80,22 @@ async function scan(flags: ScanFlags): Promise<void> {
     if (count) process.stdout.write(flags.json ? `${JSON.stringify({ count: shown })}\n` : `${shown}\n`);
     return shown === 0 ? FAILED : 0;
   });
+}
+
+/** Asks a single node, because a cursor can refer to that node's state. */
+async function* keysOfType(flags: ScanFlags, prefix: Uint8Array, type: string): AsyncGenerator<Buffer> {
+  const escaped = Buffer.from(prefix)
+    .toString('latin1')
+    .replaceAll(/[*?[\\]/g, '\\$&');
+  const options = ['MATCH', Buffer.from(`${escaped}*`, 'latin1'), 'TYPE', type, 'COUNT', '4096'];
+  let cursor = '0';
+  do {
+    const reply = await ask(flags, ['SCAN', cursor, ...options]);
+    if (reply instanceof ErrorReply) throw new AskError(`SCAN: ${reply.text}`);
+    const [next, keys] = reply as [Uint8Array, Uint8Array[]];
+    for (const key of keys) yield Buffer.from(key);
+    cursor = Buffer.from(next).toString();
+  } while (cursor !== '0');
 }
 
 /**

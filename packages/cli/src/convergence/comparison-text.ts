@@ -3,7 +3,9 @@ import { jsonBytes, quoted } from '../keys/shown-bytes.ts';
 import { countText } from '../table.ts';
 import type { PartitionResult } from './compare-ring.ts';
 
-/** Maximum keys printed per follower and partition. The JSON output has every key that the leader reported. */
+/**
+ * Maximum keys, and pages, printed per follower and partition. The JSON output has every key that the leader reported.
+ */
 const SHOWN_KEYS = 5;
 
 type Difference = PartitionResult['differences'][0];
@@ -12,11 +14,12 @@ export function comparisonJson(results: readonly PartitionResult[]): object {
   const notable = results.filter(({ verdict, differences }) => verdict !== 'equal' || differences.length > 0);
   const partitions = notable.map(({ differences, ...result }) => ({
     ...result,
-    differences: differences.map(({ leader, node: follower, leaves, keys }) => ({
+    differences: differences.map(({ leader, node: follower, leaves, keys, pages }) => ({
       leader,
       follower,
       leaves,
       keys: keys.map((one) => ({ ...one, key: jsonBytes(Buffer.from(one.key, 'hex')) })),
+      ...(pages && { pages }),
     })),
   }));
   return { ...countsOf(results), partitions };
@@ -49,13 +52,18 @@ function countsOf(results: readonly PartitionResult[]): Record<'equal' | 'repair
 }
 
 function differenceLines({ placementClass, partition }: PartitionResult, difference: Difference): string[] {
-  const { leader, node, leaves, keys } = difference;
+  const { leader, node, leaves, keys, pages = [] } = difference;
   const how = { leader: `missing on ${leader}`, follower: `missing on ${node}`, neither: 'different records' };
   return [
     `Partition ${partition}${placementClass === 'default' ? '' : ` (${placementClass})`}: ${node} differs from its leader ${leader} in ${countText(leaves, 'key range')}`,
     ...keys
       .slice(0, SHOWN_KEYS)
       .map(({ db, key, lacking }) => `  db ${db} ${quoted(Buffer.from(key, 'hex'))}: ${how[lacking]}`),
-    ...(keys.length > SHOWN_KEYS ? ['  and more: see --json'] : []),
+    ...pages
+      .slice(0, SHOWN_KEYS)
+      .map(
+        ({ db, collection, page, lacking }) => `  db ${db} page ${page} of collection ${collection}: ${how[lacking]}`,
+      ),
+    ...(Math.max(keys.length, pages.length) > SHOWN_KEYS ? ['  and more: see --json'] : []),
   ];
 }

@@ -1,6 +1,7 @@
 /** Formats key ranges and entries for `torc inspect`. */
 import { printableText } from '@torc/base/bytes';
 import type { Sibling } from '@torc/base/record/record';
+import { PAGE, TYPE_NAMES } from '@torc/base/record/value-type';
 import type { ShownEntry } from '@torc/storage/inspect/shown-entry';
 import { keyText } from '@torc/storage/inspect/key-text';
 import type { KeyRange } from '@torc/storage/key';
@@ -34,7 +35,11 @@ function entryRow({ offset, kind, key, record, recordBytes, problem }: ShownEntr
 function valueText(winner: Sibling | undefined, problem: string | undefined): string {
   if (winner === undefined) return problem ?? '-';
   if (winner.tombstone === true) return 'tombstone';
-  const { value, expiresAtMs } = winner;
-  const text = `"${printableText(value, 0, Math.min(value.length, VALUE_BYTES))}"${value.length > VALUE_BYTES ? '…' : ''}`;
+  const { value, type, expiresAtMs } = winner;
+  if (type === PAGE) return 'page';
+  const text =
+    type !== undefined
+      ? `head of a ${TYPE_NAMES[type]}`
+      : `"${printableText(value, 0, Math.min(value.length, VALUE_BYTES))}"${value.length > VALUE_BYTES ? '…' : ''}`;
   return expiresAtMs === undefined ? text : `${text} until ${new Date(expiresAtMs).toISOString()}`;
 }

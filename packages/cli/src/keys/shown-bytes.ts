@@ -27,6 +27,12 @@ export function printable(bytes: Uint8Array): string {
   return text === undefined || CONTROL.test(text.replaceAll(/[\n\t]/g, '')) ? quoted(bytes) : text;
 }
 
+/** Formats one of several values on a line. It is quoted if it could be mistaken for a separator or a quoted value. */
+export function cellText(bytes: Uint8Array): string {
+  const text = textOf(bytes);
+  return text === undefined || text === '' || text.startsWith('"') || CONTROL.test(text) ? quoted(bytes) : text;
+}
+
 export function quoted(bytes: Uint8Array): string {
   const text = textOf(bytes);
   const parts = text === undefined ? [...bytes].map(byteText) : Array.from(text, characterText);

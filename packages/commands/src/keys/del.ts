@@ -66,7 +66,7 @@ const type: Row = {
   flags: ['readonly', 'fast'],
   keySpecs: [{ flags: ['RO'] }],
   since: '1.0.0',
-  summary: 'Returns `string`, or `none` if the key does not exist.',
+  summary: 'Returns the type of a key, or `none` if it does not exist.',
   syntax: 'key',
   run(call): void {
     call.reply.status(lookUpKey(call, 1) ? TYPE_NAMES[call.view.type] : 'none');

@@ -3,7 +3,7 @@ import { Stream, STREAM_SHAPE } from '@torc/collections/types/stream';
 import { encodeEntry, entryBytes } from '@torc/collections/types/stream-entry';
 import { type Long, MAX_U64, StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
 import { SYNTAX_ERROR } from '../args.ts';
-import { newCollection, notifyChange } from '../collection-access.ts';
+import { elementSpan, newCollection, notifyChange } from '../collection-access.ts';
 import { wrongArity } from '../errors.ts';
 import { notify } from '../pubsub/notify.ts';
 import type { Row } from '../table/row.ts';
@@ -48,7 +48,7 @@ const xadd: Row = {
     const stream = existing ?? new Stream(newCollection(call, 1, STREAM_SHAPE));
     const id = nextId(stream.lastId, wanted, call.node.wallMs());
     const sizeBytes = entryBytes(args, first);
-    if (sizeBytes > call.node.limits.valueBytes) call.keyspace.requireSizes(0, sizeBytes);
+    if (sizeBytes > call.node.limits.valueBytes) for (let at = first; at < args.count; at += 1) elementSpan(call, at);
     stream.append(id, encodeEntry(args, first, sizeBytes));
     notifyChange(call, 'xadd', 1, stream.collection);
     if (trimming.apply(stream) > 0) notify(call, 'xtrim', 1);

@@ -1,12 +1,13 @@
 /** Compares the replicas of one partition, and returns plain data for `torc verify` and `torc repair` to print. */
 import { hexText } from '@torc/base/hex';
 import type { KeyDifference } from '@torc/cluster/merkle/key-differences';
-import { bucketAt, KEY_PREFIX_BYTES } from '@torc/storage/key';
+import { bucketAt, databaseOf, EngineKey, isPageBucket, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import type { FollowerVerdict } from '../anti-entropy/anti-entropy.ts';
 import { Partitions } from '../replication/partitions.ts';
 import type { Member } from '../member.ts';
+import { idOfPage, numberOfPage } from '../store/collections/page-key.ts';
 
-/** Maximum number of differing keys reported per follower. */
+/** Maximum number of differing keys, and of pages, reported per follower. */
 const MAX_NAMED_KEYS = 100;
 
 export interface NamedKey extends Pick<KeyDifference, 'lacking'> {
@@ -15,12 +16,21 @@ export interface NamedKey extends Pick<KeyDifference, 'lacking'> {
   readonly key: string;
 }
 
+export interface NamedPage extends Pick<KeyDifference, 'lacking'> {
+  readonly db: number;
+  /** The collection's id, as `actor:stamp`. */
+  readonly collection: string;
+  readonly page: number;
+}
+
 export interface FollowerReport {
   readonly node: string;
   readonly verdict: FollowerVerdict['verdict'];
   /** The number of Merkle leaves that differ, and a sample of the differing keys. */
   readonly leaves: number;
   readonly keys: readonly NamedKey[];
+  /** A sample of the differing pages of collections. Absent if there are none. */
+  readonly pages?: readonly NamedPage[];
 }
 
 export interface PartitionReport {
@@ -41,11 +51,16 @@ export async function comparePartition(
   const verdicts = await leaders.antiEntropy.check(partition, aim, 'urgent');
   const followers = (verdicts ?? []).map((one): FollowerReport => {
     const { leaves, keys } = one.verdict === 'differs' ? one : { leaves: 0, keys: [] };
+    const pages = keys.filter(isPage).slice(0, MAX_NAMED_KEYS).map(namedPage);
     return {
       node: node.nameOf(one.follower),
       verdict: one.verdict,
       leaves,
-      keys: keys.slice(0, MAX_NAMED_KEYS).map(named),
+      keys: keys
+        .filter((key) => !isPage(key))
+        .slice(0, MAX_NAMED_KEYS)
+        .map(named),
+      ...(pages.length > 0 && { pages }),
     };
   });
   return { isLeader: verdicts !== undefined, followers };
@@ -53,4 +68,14 @@ export async function comparePartition(
 
 function named({ key, lacking }: KeyDifference): NamedKey {
   return { db: bucketAt(key, 0), key: hexText(key.subarray(KEY_PREFIX_BYTES)), lacking };
+}
+
+function isPage({ key }: KeyDifference): boolean {
+  return isPageBucket(bucketAt(key, 0));
+}
+
+function namedPage({ key, lacking }: KeyDifference): NamedPage {
+  const page = new EngineKey().aimAt(key, 0, key.length);
+  const { actor, stamp } = idOfPage(page);
+  return { db: databaseOf(page.bucket), collection: `${actor}:${stamp}`, page: numberOfPage(page), lacking };
 }

@@ -11,6 +11,7 @@ import { fetchRecord } from '../peers/fetch-record.ts';
 import type { Member } from '../member.ts';
 import type { KeyLocation } from '../membership/ring-view.ts';
 import { confirmLeader } from '../scan/key-lister.ts';
+import { versionText } from './version-text.ts';
 
 /** Returns lines of the form `name: text`, like `explainKey`. */
 export async function explainOnRing(
@@ -118,9 +119,7 @@ async function heldAt(
 
 function recordText(member: Member, record: TorcRecord | undefined): string {
   if (record === undefined) return 'no record';
-  const versions = record.siblings.map(({ dot, tombstone, value }) => {
-    return `${dotText(member, dot)} ${tombstone === true ? 'deleted' : `${value.length} bytes`}`;
-  });
+  const versions = record.siblings.map((sibling) => `${dotText(member, sibling.dot)} ${versionText(sibling)}`);
   return versions.join('; ');
 }
 

@@ -9,6 +9,7 @@ import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import type { ReadTrace, TableVerdict } from '@torc/storage/read/read-trace';
 import { RecordView } from '@torc/storage/read/record-view';
+import { versionText } from './version-text.ts';
 
 /** Returns lines of the form `name: text`, which are both human-readable and parsable. */
 export function explainKey(engine: Engine, clock: Clock, wallMs: number, key: EngineKey): string[] {
@@ -83,10 +84,9 @@ class Trace implements ReadTrace {
 
 function recordLines(record: TorcRecord, wallMs: number, pendingBatch: number): string[] {
   const lines = record.siblings.map((sibling, at) => {
-    const what = sibling.tombstone === true ? 'deleted' : `${sibling.value.length} bytes`;
     const expiry = sibling.expiresAtMs === undefined ? '' : `, expires at ${sibling.expiresAtMs} ms`;
     const fate = isLive(sibling, wallMs) ? '' : sibling.tombstone === true ? '' : ' (expired)';
-    return `${at === 0 ? 'winner' : 'sibling'}: dot (${sibling.dot.actor}, ${sibling.dot.stamp}), ${what}${expiry}${fate}`;
+    return `${at === 0 ? 'winner' : 'sibling'}: dot (${sibling.dot.actor}, ${sibling.dot.stamp}), ${versionText(sibling)}${expiry}${fate}`;
   });
   const vector = record.vector.map(({ actor, since, upto }) => `${actor}: ${since}..${upto}`).join(', ');
   lines.push(`clock: ${vector}`);

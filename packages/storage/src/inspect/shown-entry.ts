@@ -2,6 +2,7 @@
 import { CodecError } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
 import type { TorcRecord } from '@torc/base/record/record';
+import { TYPE_NAMES } from '@torc/base/record/value-type';
 
 export interface ShownEntry {
   readonly offset: number;
@@ -12,6 +13,8 @@ export interface ShownEntry {
   /** Absent for a patch, and if the record cannot be decoded. `problem` then gives the reason. */
   readonly record?: TorcRecord;
   readonly problem?: string;
+  /** The name of the record's type. Absent for a string or a tombstone. */
+  readonly type?: string;
 }
 
 /** Decodes the record `[start, end)` for display. Retains `key`. `offset` is that of the entry or of its block. */
@@ -23,7 +26,9 @@ export function showEntry(
 ): ShownEntry {
   const facts = { offset, kind: 'whole', key, recordBytes: end - start } as const;
   const record = decodeOrSay(bytes, start, end);
-  return typeof record === 'string' ? { ...facts, problem: record } : { ...facts, record };
+  if (typeof record === 'string') return { ...facts, problem: record };
+  const type = record.siblings[0]?.type;
+  return type === undefined ? { ...facts, record } : { ...facts, record, type: TYPE_NAMES[type] };
 }
 
 /** Returns the decoded record, or the error message if it is invalid. */

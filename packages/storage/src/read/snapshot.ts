@@ -86,7 +86,7 @@ export class Snapshot {
   /** Returns a cursor over the range, in engine key order. After `NEEDS_DISK`, call `Engine.provide`. */
   cursor(range: KeyRange = EVERYTHING, blocks: BlockSource = this.#parts.blocks): Cursor {
     assert(!this.#isClosed, 'a snapshot was read after it was closed');
-    const runs = this.#version.runs.map((run) => runCursor(run, this.#parts, blocks, this.#skipsMoved));
+    const runs = this.#version.runs.map((run) => runCursor(run, blocks, this.#skipsMoved ? this.#parts : undefined));
     return new BoundedCursor(new MergeCursor([...this.#inMemory(true), ...runs]), range, []);
   }
 
@@ -122,23 +122,23 @@ export class Snapshot {
 export function currentCursor(parts: EngineParts, range: KeyRange): Cursor {
   const { memtables, shelf } = parts;
   const sources = [memtables.active, ...memtables.frozen].map(({ memtable }) => new MemtableCursor(memtable));
-  const runs = shelf.current.runs.map((run) => runCursor(run, parts, parts.blocks, false));
+  const runs = shelf.current.runs.map((run) => runCursor(run, parts.blocks));
   return new BoundedCursor(new MergeCursor([...sources, ...runs]), range, []);
 }
 
 /**
- * Returns a cursor over one sorted run. `skipsMoved` enables a deliberate bug, which the simulation tests must detect.
- * With it, the cursor wrongly skips keys that a compaction has moved to an older sorted run since the snapshot was
- * taken.
+ * Returns a cursor over one sorted run. `skipsMovedIn` enables a deliberate bug, which the simulation tests must
+ * detect. With it, the cursor wrongly skips keys that a compaction has moved to an older sorted run since the snapshot
+ * was taken.
  */
-function runCursor(run: Run, parts: EngineParts, blocks: BlockSource, skipsMoved: boolean): Cursor {
+export function runCursor(run: Run, blocks: BlockSource, skipsMovedIn?: EngineParts): Cursor {
   const tables = run.tables.map(({ placed: { meta, holes }, table }) => ({
     firstKey: meta.firstKey,
     lastKey: meta.lastKey,
     open: (): Cursor => {
       const cursor = new TableCursor(table, blocks, holes);
-      const now = parts.manifest.contents.tables.get(meta.number);
-      if (skipsMoved && now !== undefined) return new BoundedCursor(cursor, EVERYTHING, now.holes);
+      const now = skipsMovedIn?.manifest.contents.tables.get(meta.number);
+      if (now !== undefined) return new BoundedCursor(cursor, EVERYTHING, now.holes);
       return holes.length === 0 ? cursor : new BoundedCursor(cursor, EVERYTHING, holes);
     },
   }));

@@ -1,6 +1,6 @@
 /**
  * Generates and compares the commands on streams. IDs from the clock, and approximate trimming that removes entries,
- * are tested in `resp/streams.test.ts`.
+ * are tested in `resp/collections/streams.long.test.ts`.
  */
 import { line, type ReplyTree } from '../../reply-tree.ts';
 import type { Rule } from '../../rule.ts';
@@ -9,8 +9,23 @@ import type { Suite, Words } from '../suite.ts';
 
 const MAX = '18446744073709551615';
 const ODD_IDS = [
-  ...['0', '0-0', '0-1', '4', '5', '6', '05-+3', ' 5-2', '5--0', '9007199254740992-9007199254740991', '5-4294967296'],
-  ...[`5-${MAX}`, `${MAX}-${MAX}`, `${MAX}-0`, '6-*', '0-*', '5-9007199254740991'],
+  '0',
+  '0-0',
+  '0-1',
+  '4',
+  '5',
+  '6',
+  '05-+3',
+  ' 5-2',
+  '5--0',
+  '9007199254740992-9007199254740991',
+  '5-4294967296',
+  `5-${MAX}`,
+  `${MAX}-${MAX}`,
+  `${MAX}-0`,
+  '6-*',
+  '0-*',
+  '5-9007199254740991',
 ];
 const INVALID_IDS = ['', 'x', '5-', '-5', '5-1-1', '5-x', '18446744073709551616', '-', '+', '(', '(-', '5--*', '-*'];
 const NAMES = ['a', 'a', 'a', 'b', 'b', 'streams', '', `${'n'.repeat(200)}1`, `${'n'.repeat(200)}2`];
@@ -21,8 +36,12 @@ const LONG_IDLE_MS = 10_000_000;
 const TIME_TOLERANCE_MS = 60_000;
 
 const GROUP_COMMANDS = [
-  ...['xautoclaim', 'xclaim', 'xreadgroup'],
-  ...['xgroup|createconsumer', 'xgroup|delconsumer', 'xgroup|setid'],
+  'xautoclaim',
+  'xclaim',
+  'xreadgroup',
+  'xgroup|createconsumer',
+  'xgroup|delconsumer',
+  'xgroup|setid',
 ];
 
 const QUOTED_NAMES: Rule = {
@@ -45,7 +64,9 @@ export const STREAM: Suite = {
     ['XRANGE', key, '-', '+'],
     ['XINFO', 'STREAM', key, 'FULL', 'COUNT', '0'],
   ],
-  value({ name }, draw) {
+  value({ name }, draw, row) {
+    // Redis allocates memory for the whole COUNT in advance.
+    if (name === 'count' && row.name === 'xautoclaim') return draw.smallInteger();
     if (name === 'group') return group(draw);
     if (name === 'consumer') return draw.random.pick(NAMES);
     if (name === 'start') return bound(draw, '-');
@@ -66,7 +87,10 @@ export const STREAM: Suite = {
     ],
     xtrim: (draw) => [draw.key(), ...trimming(draw)],
     xclaim: (draw) => [
-      ...[draw.key(), group(draw), draw.random.pick(NAMES), draw.random.pick(['0', '0', String(LONG_IDLE_MS / 2)])],
+      draw.key(),
+      group(draw),
+      draw.random.pick(NAMES),
+      draw.random.pick(['0', '0', String(LONG_IDLE_MS / 2)]),
       ...draw.several(8, () => id(draw)),
       ...draw.several(2, () => claimOption(draw)),
     ],
@@ -75,6 +99,13 @@ export const STREAM: Suite = {
   },
   rules: {
     ...Object.fromEntries(GROUP_COMMANDS.map((name) => [name, QUOTED_NAMES])),
+    xadd: {
+      why: 'Redis 7.0 reports an unrelated error for `ms-*` when the sequence numbers are exhausted',
+      allows: (torc, redis, sent) =>
+        sent.some((word) => word.endsWith('-*')) &&
+        line(torc).includes('equal or smaller than the target stream top item') &&
+        line(redis).includes('Elements are too large to be stored'),
+    },
     xpending: timesAt((path) => path.length === 2 && path[1] === 2),
     'xinfo|consumers': timesAt((path) => path[1] === 5),
     'xinfo|stream': timesAt(() => false),
@@ -108,7 +139,12 @@ function trimming(draw: Draw): Words {
 
 function claimOption(draw: Draw): Words {
   return draw.random.pick<Words>([
-    ...[[], ['FORCE'], ['FORCE'], ['JUSTID'], ['LASTID', id(draw)], ['RETRYCOUNT', draw.smallInteger()]],
+    [],
+    ['FORCE'],
+    ['FORCE'],
+    ['JUSTID'],
+    ['LASTID', id(draw)],
+    ['RETRYCOUNT', draw.smallInteger()],
     ['IDLE', draw.random.pick(['-5', String(LONG_IDLE_MS), String(LONG_IDLE_MS), 'x'])],
     ['TIME', draw.random.pick(['-1', '1000', '9223372036854775807', 'x'])],
   ]);

@@ -1,0 +1,97 @@
+/** Tests the properties of streams that the comparison of replies with Redis does not cover. */
+import assert from 'node:assert/strict';
+import { after, before, beforeEach, describe, test } from 'node:test';
+import { checkCollections } from '@torc/node/collector/check-collections';
+import { Line } from '../../differential/pair.ts';
+import { line, type ReplyTree } from '../../differential/reply-tree.ts';
+import { LoneNode } from '../../support/lone-node.ts';
+
+const MAX = '18446744073709551615';
+
+describe('streams on a standalone node', () => {
+  let lone: LoneNode;
+  let client: Line;
+  before(async () => {
+    lone = await LoneNode.start();
+    client = await Line.open(lone.port);
+  });
+  beforeEach(() => ask('FLUSHALL'));
+  after(async () => {
+    client.socket.destroy();
+    await lone[Symbol.asyncDispose]();
+  });
+
+  async function ask(command: string, ...more: readonly string[]): Promise<ReplyTree> {
+    return (await client.send([[...command.split(' '), ...more]]))[0] as ReplyTree;
+  }
+
+  async function answers(...commands: readonly string[]): Promise<string[]> {
+    return (await client.send(commands.map((command) => command.split(' ')))).map(({ text }) => text ?? 'nil');
+  }
+
+  /** Adds the entries 1-0, 1-1 and so on to the stream `s`. */
+  async function fill(count: number): Promise<void> {
+    await ask('EVAL', "for n = 1, ARGV[1] do redis.call('XADD', 's', '1-*', 'n', n) end", '1', 's', String(count));
+  }
+
+  async function lookupsOf(command: string): Promise<number> {
+    const { pageLookups } = lone.server.node;
+    assert.notEqual((await ask(command)).kind, '-');
+    return lone.server.node.pageLookups - pageLookups;
+  }
+
+  test('IDs come from the clock, and rise exactly when it is behind', async () => {
+    const beganMs = Date.now();
+    const ms = Number((await ask('XADD s * a b')).text?.split('-')[0]);
+    assert.ok(Math.abs(ms - beganMs) < 60_000);
+    const nextAfter = async (id: string): Promise<string | undefined> =>
+      (await answers(`XSETID s ${id}`, 'XADD s * a b'))[1];
+    assert.equal(await nextAfter('4102444800000-7'), '4102444800000-8');
+    assert.equal(await nextAfter('4102444800000-9007199254740992'), '4102444800000-9007199254740993');
+    assert.equal(await nextAfter(`9007199254740992-${MAX}`), '9007199254740993-0');
+    assert.equal(await nextAfter(`${MAX}-18446744073709551614`), `${MAX}-${MAX}`);
+    assert.match((await ask('XADD s * a b')).text ?? '', /exhausted/);
+  });
+
+  test('approximate trimming removes multiples of 100 entries, up to LIMIT, and an empty stream stays', async () => {
+    await fill(750);
+    const trims = [
+      'MAXLEN ~ 651',
+      'MAXLEN ~ 0 LIMIT 99',
+      'MAXLEN ~ 0 LIMIT 250',
+      'MINID ~ 1-350',
+      'MAXLEN ~ 0 LIMIT 0',
+    ];
+    assert.deepEqual(await answers(...trims.map((trim) => `XTRIM s ${trim}`)), ['0', '0', '200', '100', '450']);
+    assert.deepEqual(await answers('XLEN s', 'TYPE s', 'XADD s 1-* a b'), ['0', 'stream', '1-750']);
+  });
+
+  test('a field past the limit is rejected, and nothing is written', async () => {
+    const half = 'x'.repeat(600_000);
+    assert.equal((await ask('XADD s 1 a', half + half)).kind, '-');
+    assert.equal((await ask('EXISTS s')).text, '0');
+    assert.equal((await ask('XADD s 1 a', half, 'b', half)).text, '1-0');
+  });
+
+  test('a group may be named STREAMS without hiding the keys', async () => {
+    const keys = await ask('COMMAND GETKEYS XREADGROUP COUNT 1 GROUP streams streams STREAMS a b > >');
+    assert.equal(line(keys), '*[$"a" $"b"]');
+  });
+
+  test('a long stream with many pending entries costs few lookups, and stays valid', async () => {
+    await fill(6000);
+    await answers('XGROUP CREATE s g 0', 'XGROUP CREATE s h 0');
+    for (const reader of ['g ann COUNT 2500', 'g bob', 'h ann']) await ask(`XREADGROUP GROUP ${reader} STREAMS s >`);
+    assert.ok((await lookupsOf('XADD s MAXLEN ~ 6000 1-* a b')) <= 2);
+    assert.ok((await lookupsOf('XRANGE s 1-3000 + COUNT 1')) <= 4);
+    assert.ok((await lookupsOf('XPENDING s g')) < 60);
+    assert.equal((await ask('XGROUP DELCONSUMER s g ann')).text, '2500');
+    assert.equal(line(await ask('XPENDING s g')), '*[:"3500" $"1-2500" $"1-5999" *[*[$"bob" $"3500"]]]');
+    // Removing the 12,000 listings one by one would read about 700 leaves.
+    assert.ok((await lookupsOf('XGROUP DESTROY s h')) < 350);
+    assert.equal((await ask('XTRIM s MAXLEN 1')).text, '6000');
+    const { parts } = await ask('XAUTOCLAIM s g cy 0 0 COUNT 3000');
+    assert.deepEqual([parts[0]?.text, parts[1]?.parts.length, parts[2]?.parts.length], ['1-5500', 0, 3000]);
+    assert.deepEqual(checkCollections(lone.server.node.engine).broken, []);
+  });
+});

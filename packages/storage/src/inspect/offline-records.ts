@@ -1,0 +1,60 @@
+/** Reads the records of a data directory as a node would after its start, without writing to the directory. */
+import type { Compressor } from '@torc/base/ports/compressor';
+import type { Cursor } from '../cursor.ts';
+import { MemtableCursor } from '../memtable/memtable-cursor.ts';
+import { DEFAULT_ENGINE_OPTIONS } from '../options.ts';
+import { MergeCursor } from '../read/merge-cursor.ts';
+import { runCursor } from '../read/snapshot.ts';
+import { readBlockNow } from '../sstable/block-io.ts';
+import type { BlockHandle, BlockOwner, BlockSource } from '../sstable/block-source.ts';
+import type { TableShelf } from '../version/table-shelf.ts';
+import { type OpenPorts, withRecovered } from './would-open.ts';
+
+const KEPT_BLOCK_BYTES: number = 32 * 1024 * 1024;
+
+export interface OfflineRecords {
+  /** The format version of the commit log. */
+  readonly logVersion: number;
+  /** Returns a cursor over all records. It blocks on the disk, and never returns `NEEDS_DISK`. */
+  open(): Cursor;
+}
+
+/** Throws the error that startup would throw. The records are valid until `work` returns. */
+export function withOfflineRecords<T>(ports: OpenPorts, work: (records: OfflineRecords) => T): T {
+  return withRecovered(ports, DEFAULT_ENGINE_OPTIONS, ({ memtables, file }, shelf) => {
+    const { memtable } = memtables.active;
+    const blocks = new RecentBlocks(shelf, ports.compressor);
+    const runs = (): Cursor[] => shelf.current.runs.map((run) => runCursor(run, blocks));
+    return work({
+      logVersion: file.version,
+      open: () => new MergeCursor([new MemtableCursor(memtable), ...runs()]),
+    });
+  });
+}
+
+/** Loads blocks on demand, and keeps the latest ones. A block is never overwritten. */
+class RecentBlocks implements BlockSource {
+  readonly #shelf: TableShelf;
+  readonly #compressor: Compressor;
+  readonly #kept = new Map<string, Uint8Array>();
+  #keptBytes = 0;
+
+  constructor(shelf: TableShelf, compressor: Compressor) {
+    this.#shelf = shelf;
+    this.#compressor = compressor;
+  }
+
+  peek(owner: BlockOwner, handle: BlockHandle): Uint8Array {
+    const name = `${owner.number} ${handle.offset}`;
+    const kept = this.#kept.get(name);
+    if (kept !== undefined) return kept;
+    const block = readBlockNow(this.#shelf.prepare(owner.number).file, owner, handle, this.#compressor);
+    if (this.#keptBytes > KEPT_BLOCK_BYTES) {
+      this.#kept.clear();
+      this.#keptBytes = 0;
+    }
+    this.#kept.set(name, block);
+    this.#keptBytes += block.length;
+    return block;
+  }
+}
