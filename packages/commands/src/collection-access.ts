@@ -12,6 +12,15 @@ import { CommandAborted, WRONG_TYPE } from './errors.ts';
 import { countLookup, removeKey, waitForRead } from './key-access.ts';
 import { notify } from './pubsub/notify.ts';
 
+/** An open collection takes a few KiB of memory (`docs/reference/limits.md`). */
+const MAX_SOURCES = 16_384;
+
+/** Call it before opening `count` collections that stay open together. */
+export function requireFewSources(count: number): void {
+  if (count <= MAX_SOURCES) return;
+  throw new CommandAborted(`ERR a command may combine at most ${MAX_SOURCES} keys: store partial results, and combine those`);
+}
+
 /** Returns `undefined` if the key has no value, and aborts the command if it has another type. */
 export function openCollection(call: Call, arg: number, shape: Shape): Collection | undefined {
   const collection = openAnyCollection(call, arg);

@@ -10,15 +10,22 @@ export const BUSY = 'BUSY a script that has run for a long time holds these keys
 /** Thrown to abandon a script that would write a key which a long command holds. It runs again afterwards. */
 export const KEY_IS_HELD: Error = new Error('a long command holds a key of the script');
 
-/** Returns the hold of a long command that has read a key which this command may write. */
+/** Returns the hold of a long command that has read a key which this command may write. The caller must wait for it. */
 export function blockingCommand(call: Call, command: Command): CommandHold | undefined {
   const { keyspace, node } = call;
   const { commands } = node.holds;
   if (commands.length === 0 || keyspace !== node.keyspace || !(command.writes || command.runsQueue === true)) {
     return undefined;
   }
+  const holds = commandHoldsOn(call, command);
+  for (const hold of holds) hold.isAwaited = true;
+  return holds[0];
+}
+
+/** Returns the holds of the long commands that have read one of this command's keys. */
+export function commandHoldsOn(call: Call, command: Command): CommandHold[] {
   const keys = commandKeys(command, call);
-  return commands.find((hold) => keys.some((key) => hold.covers(key)));
+  return call.node.holds.commands.filter((hold) => keys.some((key) => hold.covers(key)));
 }
 
 export function blockingHold(call: Call, command: Command): KeyHold | undefined {

@@ -4,8 +4,19 @@
  */
 import { wordsOf } from '@torc/base/bytes';
 import { ByteRange } from '@torc/base/byte-range';
+import { Refusal } from '@torc/base/errors';
 
 const CHUNK_BYTES: number = 64 * 1024;
+
+/** Limits the memory of the pages that one command changes. A ring has a lower limit (`MAX_CHANGE_BYTES`). */
+const MAX_DRAFT_BYTES: number = 64 * 1024 * 1024;
+
+/** Throws a `Refusal` if one write set's drafts may not take this much memory. */
+export function requireDraftRoom(sizeBytes: number): void {
+  if (sizeBytes <= MAX_DRAFT_BYTES) return;
+  const text = `a command or transaction may change at most ${MAX_DRAFT_BYTES} bytes of collections; nothing was written`;
+  throw new Refusal('value-too-long', text);
+}
 
 export class Journal {
   /** The encoded splices. `reserve` may replace both views. */
@@ -35,11 +46,11 @@ export class Journal {
     this.words = this.#firstSplices.words;
   }
 
-  /** Appends room for a splice, and returns its offset. */
+  /** Appends room for a splice, and returns its offset. Throws a `Refusal` if the journal is full. */
   reserve(sizeBytes: number): number {
     const at = this.end;
+    if (at + sizeBytes > this.bytes.length) this.#grow(at + sizeBytes);
     this.end = at + sizeBytes;
-    if (this.end > this.bytes.length) this.#grow();
     return at;
   }
 
@@ -55,8 +66,9 @@ export class Journal {
     return new ByteRange(this.#chunk.bytes, this.#chunk.words, start, this.#chunkEnd);
   }
 
-  #grow(): void {
-    const larger = new Uint8Array(Math.max(this.end, 2 * this.bytes.length));
+  #grow(sizeBytes: number): void {
+    requireDraftRoom(sizeBytes);
+    const larger = new Uint8Array(Math.max(sizeBytes, 2 * this.bytes.length));
     larger.set(this.bytes);
     this.bytes = larger;
     this.words = wordsOf(larger);

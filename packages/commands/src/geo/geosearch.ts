@@ -5,6 +5,7 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { type CommandArgs, isWord } from '../args.ts';
 import type { Call } from '../call.ts';
 import { replySpan } from '../collection-access.ts';
+import { Pace } from '../slicing/pace.ts';
 import { type Steps, sliced } from '../slicing/sliced.ts';
 import { lookUpSortedSet, MEMBERS_PER_STEP, store } from '../sorted-sets/access.ts';
 import { requireHoldable, sorted } from '../sorted-sets/sorting.ts';
@@ -66,10 +67,11 @@ function* selectMatches(set: SortedSet | undefined, query: SearchQuery): Steps<M
 
 function* storeMatches(set: SortedSet | undefined, query: SearchQuery, result: SortedSet): Steps {
   const needsSorting = query.count < Infinity && !query.switches.has('any');
+  const pace = new Pace();
   for (const match of needsSorting ? yield* selectMatches(set, query) : matchesOf(set, query)) {
     if (match !== undefined)
       result.set(match.member, query.storesDistances ? match.distanceM / query.unitM : match.score);
-    if (match === undefined || result.count % MEMBERS_PER_STEP === 0) yield;
+    if (match === undefined || pace.endsStep(match.member.length)) yield;
   }
 }
 

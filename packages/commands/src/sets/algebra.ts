@@ -3,11 +3,11 @@ import type { Span } from '@torc/collections/pages/span';
 import type { MemberSet } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { replySpan } from '../collection-access.ts';
+import { replySpan, requireFewSources } from '../collection-access.ts';
 import { prependHeader } from '../elements/late-header.ts';
-import { STEP_ENTRIES, VisibleEntries } from '../elements/visible-entries.ts';
 import { readKey, removeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
+import { Pace } from '../slicing/pace.ts';
 import { sliced, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
@@ -40,30 +40,31 @@ function* subtract([first, ...others]: Sources, emit: Emit): Steps {
 
 function* unite(sources: Sources, emit: Emit): Steps {
   for (const set of sources) {
-    if (set !== undefined) yield* new VisibleEntries(set.map).each(() => emit(set.map.field()));
+    if (set !== undefined) yield* filter(set, [], true, emit, Infinity);
     yield;
   }
 }
 
 /** Emits up to `limit` members of a set: those that are in all `others` if `isIn`, else those that are in none. */
 function* filter({ map }: MemberSet, others: readonly MemberSet[], isIn: boolean, emit: Emit, limit: number): Steps {
-  let steps = 0;
+  const pace = new Pace();
   let left = limit;
   for (let isAtEntry = map.cursor.seekRank(0); isAtEntry && left > 0; isAtEntry = map.cursor.next()) {
     const member = map.field();
     let passed = 0;
     for (; passed < others.length && (others[passed] as MemberSet).has(member) === isIn; passed += 1) {
-      if (++steps % STEP_ENTRIES === 0) yield;
+      if (pace.endsStep(member.length)) yield;
     }
     if (passed === others.length) {
       emit(member);
       left -= 1;
     }
-    if (++steps % STEP_ENTRIES === 0) yield;
+    if (pace.endsStep(member.length)) yield;
   }
 }
 
 function lookUpSources(call: Call, first: number, end: number = call.args.count): Sources {
+  requireFewSources(end - first);
   return Array.from({ length: end - first }, (_, index) => lookUpSet(call, first + index));
 }
 

@@ -12,6 +12,7 @@ import { copyArgs } from '../args.ts';
 import { Call } from '../call.ts';
 import type { Command, Prepared } from '../command.ts';
 import { CommandAborted, failureText } from '../errors.ts';
+import { commandHoldsOn } from '../held-keys.ts';
 import { waitForWrite } from '../key-access.ts';
 import { requireDeliverable } from '../routing/forwarded-reply.ts';
 import { Session } from '../session.ts';
@@ -37,6 +38,8 @@ const START_AGAIN: Prepared = { finish: () => false };
 
 export function runInSlices(outer: Call, command: Command): Promise<Prepared> {
   const { commands } = outer.node.holds;
+  const awaited = commandHoldsOn(outer, command).find(({ isAwaited }) => isAwaited);
+  if (awaited !== undefined) return awaited.ended.then(() => START_AGAIN);
   if (commands.length < MAX_LONG_COMMANDS) return outer.node.whileOpen(new LongCommand(outer).complete(command));
   return Promise.race(commands.map(({ ended }) => ended)).then(() => START_AGAIN);
 }
@@ -62,6 +65,7 @@ class LongCommand {
     this.#call = new Call(server, session, copyArgs(outer.args));
     this.#call.keyspace = this.#hold.keyspace;
     this.#call.isForwarded = outer.isForwarded;
+    this.#call.isWoken = outer.isWoken;
     this.#call.partition = outer.partition;
     this.#call.scriptContext = outer.scriptContext;
     this.#isTiny = node.probe.cruel('tiny-slices');

@@ -15,9 +15,10 @@ export type Steps<Result = void> = Generator<void, Result, void>;
 /** Thrown to abandon a command that must run in slices. `execute` then starts it again (`long-command.ts`). */
 export const NEEDS_SLICES: Error = new Error('the command must run again in slices');
 
-/** A command that reads more pages, or yields more often, runs in slices. */
+/** A command that reads more pages, yields more often, or buffers more changes runs in slices. */
 const MAX_INLINE_PAGES = 1024;
 const MAX_INLINE_YIELDS = 1024;
+const MAX_INLINE_BYTES: number = 2 * 1024 * 1024;
 
 export function sliced(steps: (call: Call) => Steps): Pick<Row, 'run'> {
   return { run: (call) => runSteps(call, steps(call)) };
@@ -31,7 +32,10 @@ export function runSteps(call: Call, steps: Steps): void {
   const maySlice = !call.isNested && !call.session.isScript && call.keyspace === node.keyspace;
   for (let yields = 1; steps.next().done !== true; yields += 1) {
     if (!maySlice) continue;
-    const isLong = yields > MAX_INLINE_YIELDS || node.pageLookups - pagesBefore > MAX_INLINE_PAGES;
+    const isLong =
+      yields > MAX_INLINE_YIELDS ||
+      node.pageLookups - pagesBefore > MAX_INLINE_PAGES ||
+      call.keyspace.pendingBytes > MAX_INLINE_BYTES;
     if (isLong || (yields === 1 && node.probe.cruel('command-runs-long'))) throw NEEDS_SLICES;
   }
 }

@@ -9,6 +9,7 @@ import { newCollection } from '../collection-access.ts';
 import { STEP_ENTRIES } from '../elements/visible-entries.ts';
 import { readKey, removeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
+import { Pace } from '../slicing/pace.ts';
 import { sliced, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { SortOptions } from './sort-options.ts';
@@ -92,9 +93,11 @@ function* storeValues(call: Call, arg: number, values: Values): Steps {
   }
   if (!readKey(call, arg)) notify(call, 'new', arg);
   const list = newCollection(call, arg, LIST_SHAPE);
-  for (const [index, value] of values.entries()) {
-    pushElement(list, 'right', Span.of(latin1Bytes(value ?? '')));
-    if ((index + 1) % STEP_ENTRIES === 0) yield;
+  const pace = new Pace();
+  for (const value of values) {
+    const element = Span.of(latin1Bytes(value ?? ''));
+    pushElement(list, 'right', element);
+    if (pace.endsStep(element.length)) yield;
   }
   notify(call, 'sortstore', arg);
   call.reply.integer(values.length);

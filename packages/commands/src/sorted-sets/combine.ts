@@ -2,8 +2,8 @@
 import type { Collection } from '@torc/collections/collection';
 import type { Span } from '@torc/collections/pages/span';
 import { MemberSet } from '@torc/collections/types/set';
+import { Pace } from '../slicing/pace.ts';
 import type { Steps } from '../slicing/sliced.ts';
-import { MEMBERS_PER_STEP } from './access.ts';
 
 /** The part of `SortedSet` that an input needs. */
 export interface Source {
@@ -57,7 +57,7 @@ export function sourceOfSet(collection: Collection): Source {
 }
 
 export function* union({ inputs, aggregate }: Combination, result: Result): Steps {
-  let work = 0;
+  const pace = new Pace();
   for (const { source, weight } of smallestFirst(inputs)) {
     for (const members = source?.from(0); members?.next() === true; ) {
       const { member } = members;
@@ -65,14 +65,14 @@ export function* union({ inputs, aggregate }: Combination, result: Result): Step
       const old = result.score(member);
       const score = old === undefined ? weighted : aggregated(aggregate, old, weighted);
       if (score !== old) result.put(member, score);
-      if (++work % MEMBERS_PER_STEP === 0) yield;
+      if (pace.endsStep(member.length)) yield;
     }
   }
 }
 
 export function* intersection({ inputs, aggregate, limit }: Combination, result: Result): Steps {
   const [{ source, weight }, ...others] = smallestFirst(inputs) as [Input, ...Input[]];
-  let work = 0;
+  const pace = new Pace();
   for (const members = source?.from(0); result.count < limit && members?.next() === true; ) {
     const { member } = members;
     let score: number | undefined = orZero(members.score * weight);
@@ -80,26 +80,26 @@ export function* intersection({ inputs, aggregate, limit }: Combination, result:
       const other = others[at] as Input;
       const found = other.source?.score(member);
       score = found === undefined ? undefined : aggregated(aggregate, score, found * other.weight);
-      if (++work % MEMBERS_PER_STEP === 0) yield;
+      if (pace.endsStep(member.length)) yield;
     }
     if (score !== undefined && result.score(member) === undefined) result.put(member, score);
-    if (++work % MEMBERS_PER_STEP === 0) yield;
+    if (pace.endsStep(member.length)) yield;
   }
 }
 
 export function* difference({ inputs }: Combination, result: Result): Steps {
   const [first, ...rest] = inputs.map(({ source }) => source);
   const others = rest.filter((source) => source !== undefined);
-  let work = 0;
+  const pace = new Pace();
   for (const members = first?.from(0); members?.next() === true; ) {
     const { member } = members;
     let isKept = true;
     for (let at = 0; at < others.length && isKept; at += 1) {
       isKept = (others[at] as Source).score(member) === undefined;
-      if (++work % MEMBERS_PER_STEP === 0) yield;
+      if (pace.endsStep(member.length)) yield;
     }
     if (isKept && result.score(member) === undefined) result.put(member, members.score);
-    if (++work % MEMBERS_PER_STEP === 0) yield;
+    if (pace.endsStep(member.length)) yield;
   }
 }
 

@@ -1,10 +1,11 @@
 /** ZRANGE, its older forms such as ZREVRANGEBYSCORE, and ZRANGESTORE. */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
+import { Pace } from '../slicing/pace.ts';
 import { sliced, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
-import { lookUpSortedSet, MEMBERS_PER_STEP, store } from './access.ts';
+import { lookUpSortedSet, store } from './access.ts';
 import { cursorOver, layoutOf, replyMembers } from './member-replies.ts';
 import { type Range, rangeAt, ranksOf, type Window } from './ranges.ts';
 
@@ -93,9 +94,11 @@ const zrangestore: Row = {
     yield* store(call, 1, 'zrangestore', function* (result): Steps {
       if (source === undefined) return;
       const { first, count } = ranksOf(source, query.range, query);
+      const pace = new Pace();
       for (const members = source.from(first); result.count < count && members.next(); ) {
-        result.set(members.member, members.score);
-        if (result.count % MEMBERS_PER_STEP === 0) yield;
+        const { member, score } = members;
+        result.set(member, score);
+        if (pace.endsStep(member.length)) yield;
       }
     });
   }),

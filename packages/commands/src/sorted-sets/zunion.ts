@@ -5,7 +5,7 @@ import type { Span } from '@torc/collections/pages/span';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { openAnyCollection } from '../collection-access.ts';
+import { openAnyCollection, requireFewSources } from '../collection-access.ts';
 import { CommandAborted, WRONG_TYPE } from '../errors.ts';
 import { countLookup } from '../key-access.ts';
 import { countAt } from '../lists/list-args.ts';
@@ -69,6 +69,7 @@ function openSources(call: Call, firstKey: number, name: string): (Source | unde
   if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
   if (count < 1) throw new CommandAborted(`ERR at least 1 input key is needed for '${name}' command`);
   if (count > call.args.count - firstKey) throw new CommandAborted(SYNTAX_ERROR);
+  requireFewSources(Number(count));
   return Array.from({ length: Number(count) }, (_, index) => {
     const collection = openAnyCollection(call, firstKey + index);
     const { live, type } = call.view;

@@ -34,6 +34,8 @@ export class CommandHold {
   readonly keyspace: Keyspace;
   readonly ended: Promise<void>;
   end: CommandHoldEnd | undefined;
+  /** Whether a write waits for this hold. Further long commands on its keys then wait too, or the write could starve. */
+  isAwaited = false;
   readonly #parts: HoldParts;
   readonly #writes: CommandWrites;
   readonly #wallMs: number;
@@ -85,7 +87,7 @@ export class CommandHold {
 
   /** The size of the buffered pages if `storePages` can store them, and otherwise 0. */
   get storableBytes(): number {
-    return this.#writes.isBuilding ? this.#writes.logBytes : 0;
+    return this.#writes.storableBytes;
   }
 
   /** Stores the buffered pages of the collections that the command is building. Throws a `Refusal`. */
@@ -155,9 +157,9 @@ class CommandWrites extends WriteSet {
     return identity;
   }
 
-  /** Whether there are buffered pages, and all of them belong to collections that had no pages before. */
-  get isBuilding(): boolean {
-    return this.hasOnlyPagesOf((id) => this.created.some(({ identity }) => identity.stamp === id.stamp));
+  /** Only the pages of collections that had no pages before can be stored early. */
+  get storableBytes(): number {
+    return this.bytesIfOnlyPagesOf((id) => this.created.some(({ identity }) => identity.stamp === id.stamp));
   }
 
   /** Called at the end of each slice. The writes stay buffered. */

@@ -19,7 +19,7 @@ import type { TorcRecord } from '@torc/base/record/record';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import { Collection } from '@torc/collections/collection';
 import { Draft } from '@torc/collections/pages/draft';
-import { Journal } from '@torc/collections/pages/journal';
+import { Journal, requireDraftRoom } from '@torc/collections/pages/journal';
 import type { CollectionId, Identity } from '@torc/collections/pages/page-store';
 import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
 import type { Shape } from '@torc/collections/shape';
@@ -79,8 +79,8 @@ const SCRATCH_BYTES = 64 * 1024;
 /** The largest page: an element of the maximum size, with room for a field name. */
 const MAX_PAGE_BYTES: number = MAX_VALUE_BYTES + 1024 * 1024;
 
-/** Limits the memory of the pages that one command changes. A ring has a lower limit (`MAX_CHANGE_BYTES`). */
-const MAX_DRAFT_BYTES: number = 64 * 1024 * 1024;
+/** A command that builds a collection keeps about this many bytes of splices. */
+const MAX_KEPT_SPLICE_BYTES: number = 4 * 1024 * 1024;
 
 /** Up to this many pending writes, a linear search for a key is cheaper than building a hash index. */
 const MAX_SEARCHED = 32;
@@ -253,9 +253,8 @@ export class WriteSet implements PageReader, PageEditor {
   #withinLimits<T>(result: T): T {
     const { logBytes } = this;
     this.#store.running.requireRoom(logBytes);
-    if (logBytes + this.#journal.end <= MAX_DRAFT_BYTES) return result;
-    const text = `a command or transaction may change at most ${MAX_DRAFT_BYTES} bytes of collections; nothing was written`;
-    throw new Refusal('value-too-long', text);
+    requireDraftRoom(logBytes + this.#journal.end);
+    return result;
   }
 
   stampOf(key: EngineKey): number {
@@ -395,9 +394,14 @@ export class WriteSet implements PageReader, PageEditor {
     }
   }
 
-  /** Whether there are buffered pages, all with accepted ids, and no existing collection has been edited. */
-  protected hasOnlyPagesOf(accepts: (id: CollectionId) => boolean): boolean {
-    return !this.#editsOldHead && this.#pages?.all.every(({ id }) => accepts(id)) === true;
+  /**
+   * Returns the size of the buffered changes if all pages have accepted ids and no existing collection has been edited,
+   * and otherwise 0. Many splices of few pages count by their own size, because `storePages` also releases them.
+   */
+  protected bytesIfOnlyPagesOf(accepts: (id: CollectionId) => boolean): number {
+    if (this.#editsOldHead || this.#pages?.all.every(({ id }) => accepts(id)) === false) return 0;
+    if (this.#journal.end > MAX_KEPT_SPLICE_BYTES) return this.#journal.end;
+    return this.#pages === undefined ? 0 : this.logBytes;
   }
 
   /**

@@ -60,6 +60,21 @@ describe('large collections', () => {
     await assertWhole(client, 'copy');
   });
 
+  test('long reads that overlap do not starve a write', async () => {
+    await using node = await LoneNode.start();
+    using first = await RawClient.connect(node.port);
+    using writer = await RawClient.connect(node.port);
+    using second = await RawClient.connect(node.port);
+    const { holds } = node.server.node;
+    await say(first, 'SADD set old');
+    const before = say(first, 'SRANDMEMBER set -100000');
+    while (holds.commands.length === 0) await new Promise(setImmediate);
+    const added = say(writer, 'SADD set new');
+    while (holds.commands[0]?.isAwaited === false) await new Promise(setImmediate);
+    const after = await say(second, 'SRANDMEMBER set -70000');
+    assert.deepEqual([(await before).includes('new'), await added, after.includes('new')], [false, '1', true]);
+  });
+
   test('a command that fails in a transaction leaves no part of its changes', async () => {
     await using node = await LoneNode.start();
     using client = await RawClient.connect(node.port);
