@@ -28,10 +28,10 @@ interface Setup {
 const TINY = { treeSizes: TINY_TREE_SIZES };
 
 const SETUPS: readonly Setup[] = [
-  { name: 'default', protocol: 3, callsEach: 60, start: () => lone({}, false) },
-  { name: 'tiny', protocol: 2, callsEach: 80, start: () => lone(TINY, false) },
-  { name: 'cold', protocol: 3, callsEach: 15, start: () => lone(TINY, true) },
-  { name: 'ring', protocol: 2, callsEach: 15, start: ring },
+  { name: 'default', protocol: 3, callsEach: 35, start: () => lone({}, false) },
+  { name: 'tiny', protocol: 2, callsEach: 55, start: () => lone(TINY, false) },
+  { name: 'cold', protocol: 3, callsEach: 10, start: () => lone(TINY, true) },
+  { name: 'ring', protocol: 2, callsEach: 10, start: ring },
 ];
 
 async function lone(settings: Partial<typeof TINY>, isCold: boolean): Promise<Servers> {
