@@ -4,14 +4,14 @@ import { parseSyntax, type SyntaxArgument } from '@torc/commands/table/syntax';
 import type { Seeded } from '../random.ts';
 import { Draw, STRING_KEY } from './draw.ts';
 import type { Suite } from './suite.ts';
-import { ALL_KEYS, ownKeys } from './suites.ts';
+import { allowedKeys, ownKeys } from './suites.ts';
 
 const PATTERNS = ['*', 'e*', 'e?', '*1', '[0-9]*', 'long*a', '', '\xff*'];
 /** A blocking command must end by itself, and soon. */
 const TIMEOUTS = ['0.002', '0.002', '0.002', '2e-3', '-1', 'x'];
 
 export function drawFor(suite: Suite, random: Seeded): Draw {
-  return new Draw(random, ownKeys(suite), ALL_KEYS);
+  return new Draw(random, ownKeys(suite), allowedKeys(suite));
 }
 
 export function makeSuiteCommand(row: Command, suite: Suite, random: Seeded): string[] {

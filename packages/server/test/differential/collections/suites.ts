@@ -17,8 +17,16 @@ export const TYPED_SUITES: readonly Suite[] = [HASH, LIST, SET, SORTED_SET, STRE
 export const SUITES: readonly Suite[] = [...TYPED_SUITES, GENERIC];
 export const ALL_KEYS: readonly string[] = [...TYPED_SUITES.flatMap(({ group }) => keysOf(group)), STRING_KEY];
 
+/** String commands would corrupt a HyperLogLog, and the servers notice that at different moments. */
+const GENERIC_KEYS = ALL_KEYS.filter((key) => !keysOf(HYPERLOGLOG.group).includes(key));
+
 export function ownKeys(suite: Suite): readonly string[] {
-  return suite === GENERIC ? ALL_KEYS : keysOf(suite.group);
+  return suite === GENERIC ? GENERIC_KEYS : keysOf(suite.group);
+}
+
+/** The keys that a suite's commands may name. */
+export function allowedKeys(suite: Suite): readonly string[] {
+  return suite === GENERIC ? GENERIC_KEYS : ALL_KEYS;
 }
 
 /** Returns the suite that is responsible for a command or subcommand. */
