@@ -18,7 +18,9 @@ const MAX_SOURCES = 16_384;
 /** Call it before opening `count` collections that stay open together. */
 export function requireFewSources(count: number): void {
   if (count <= MAX_SOURCES) return;
-  throw new CommandAborted(`ERR a command may combine at most ${MAX_SOURCES} keys: store partial results, and combine those`);
+  throw new CommandAborted(
+    `ERR a command may combine at most ${MAX_SOURCES} keys: store partial results, and combine those`,
+  );
 }
 
 /** Returns `undefined` if the key has no value, and aborts the command if it has another type. */

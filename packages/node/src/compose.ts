@@ -165,6 +165,7 @@ export async function composeParts(
     },
     refused: (batch) => {
       if (!keepFloor) recordStore.raiseLineageFloor();
+      holds.closeAll('outdated');
       sweep.onRefused();
       collector.onRefused();
       broker.abandoned(batch - 1);

@@ -34,7 +34,9 @@ export class CommandHold {
   readonly keyspace: Keyspace;
   readonly ended: Promise<void>;
   end: CommandHoldEnd | undefined;
-  /** Whether a write waits for this hold. Further long commands on its keys then wait too, or the write could starve. */
+  /**
+   * Whether a write waits for this hold. Further long commands on its keys then wait too, or the write could starve.
+   */
   isAwaited = false;
   readonly #parts: HoldParts;
   readonly #writes: CommandWrites;
