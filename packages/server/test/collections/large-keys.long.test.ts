@@ -53,10 +53,10 @@ describe('large collections', () => {
     const { holds } = node.server.node;
     const copied = say(client, 'COPY list copy');
     while (holds.commands.length === 0) await new Promise(setImmediate);
-    const popped = scripter.command('EVAL', "return redis.call('LPOP', 'list')", '0');
+    const popped = say(scripter, "EVAL return(redis.call('LPOP','list')) 0");
     assert.equal(await say(other, 'SET other 1'), 'OK');
     assert.equal(await say(other, 'RPUSH list last').then(() => holds.commands.length), 0);
-    assert.deepEqual([await copied, String(await popped)], ['1', ELEMENTS[0]]);
+    assert.deepEqual([await copied, await popped], ['1', ELEMENTS[0]]);
     await assertWhole(client, 'copy');
   });
 
