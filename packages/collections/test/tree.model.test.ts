@@ -132,7 +132,7 @@ function compareWithMap(sizes: TreeSizes, seed: number): void {
     let from = 0;
     do from = map.scan(from, 7, () => scanned.push([text(map.field()), text(map.value())]));
     while (from !== 0);
-    if (collection.head.isHashed) assert.deepEqual(scanned.sort(), [...model].sort());
+    if (collection.head.isHashed) assert.deepEqual([scanned.length, new Map(scanned)], [model.size, model]);
     else assert.deepEqual(scanned, [...model]);
   }
 }

@@ -5,13 +5,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { say } from '@torc/testkit/clients/user-talk';
+import { say, textOf as textOfReply } from '@torc/testkit/clients/user-talk';
 import { connect } from '../src/client.ts';
 import { cluster, open, type Store } from '../src/library.ts';
 
+const textOf = (value: unknown): string =>
+  value instanceof Uint8Array ? Buffer.from(value).toString() : JSON.stringify(value);
+
 async function useCommands(store: Store, key: string): Promise<void> {
   const text = async (...words: (string | number)[]): Promise<string> =>
-    String((await store.command(words)) as unknown);
+    [await store.command(words)].flat().map(textOf).join();
   assert.equal(await store.command(['PING']), 'PONG');
   assert.equal(await store.command(['ZADD', key, 1.5, 'a', 2, 'b']), 2);
   assert.equal(await text('ZRANGE', key, 0, -1, 'WITHSCORES'), 'a,1.5,b,2');
@@ -36,7 +39,11 @@ test('an embedded node runs commands, and shares its data with Redis clients', a
     const { port } = await torc.listen();
     assert.equal((await torc.listen()).port, port);
     const remote = await connect({ nodes: [`127.0.0.1:${port}`] });
-    await useCommands(remote, 'remote').finally(() => remote.close());
+    try {
+      await useCommands(remote, 'remote');
+    } finally {
+      await remote.close();
+    }
     using client = await RawClient.connect(port);
     const popped = say(client, 'BRPOP shared 0');
     await torc.command(['LPUSH', 'shared', 'job']);
@@ -55,7 +62,7 @@ test('a cluster runs commands, and its nodes listen on the same ports after a re
     const other = await ring.node(2).listen();
     using before = await RawClient.connect(port);
     await say(before, 'SELECT 1');
-    const sha = String(await before.command('SCRIPT', 'LOAD', "return redis.call('SADD', 'set', ARGV[1])"));
+    const sha = textOfReply(await before.command('SCRIPT', 'LOAD', "return redis.call('SADD', 'set', ARGV[1])"));
     using second = await RawClient.connect(other.port);
     await say(second, 'SELECT 1');
     assert.equal(await say(second, `EVALSHA ${sha} 0 a`), '1');

@@ -11,7 +11,7 @@
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
-import type { KeyRange } from '@torc/storage/key';
+import { type KeyRange, pageBucketOf } from '@torc/storage/key';
 import { runAside } from '@torc/storage/run-aside';
 import type { Bucket } from '../bucket.ts';
 import { standaloneScope } from '../expiry/expiry-scope.ts';
@@ -67,6 +67,7 @@ export class Collector {
     this.#scope = standaloneCollectorScope(parts.buckets, standaloneScope(parts.engine, parts.expirer));
     this.garbage = parts.recordStore.garbage;
     this.garbage.onAdd = () => this.#wake();
+    this.garbage.onNewId = () => this.#scheduleSweep();
     parts.holds.onAbandoned = (db, id) => this.garbage.add(db, id);
     this.#step = new CollectorStep(parts, () => (this.#isClosed() ? undefined : this.#scope));
     this.#sweep = new OwnerSweep(parts.engine, this.garbage);
@@ -84,7 +85,7 @@ export class Collector {
 
   begin(): void {
     this.#state = 'idle';
-    this.#sweepPeriodically();
+    this.sweepSoon();
   }
 
   /** Changes whose pages this node frees and how, when it becomes a member of a ring. */
@@ -96,6 +97,7 @@ export class Collector {
   sweepSoon(ranges: readonly KeyRange[] = this.#scope.ranges()): void {
     if (!this.#skipsSweeps) this.#sweep.add(ranges);
     this.#wake();
+    if (this.#hasPages()) this.#scheduleSweep();
   }
 
   /** Call when a batch was rolled back, because it may have freed pages. */
@@ -112,9 +114,18 @@ export class Collector {
     return this.#round;
   }
 
-  #sweepPeriodically(): void {
-    this.sweepSoon();
-    this.#sweepTimer = this.#parts.ports.clock.setTimer(SWEEP_INTERVAL_MS, () => this.#sweepPeriodically());
+  /** The periodic sweep runs only while there are pages, so that a node without any needs no timer. */
+  #scheduleSweep(): void {
+    if (this.#sweepTimer !== undefined || this.#isClosed()) return;
+    this.#sweepTimer = this.#parts.ports.clock.setTimer(SWEEP_INTERVAL_MS, () => {
+      this.#sweepTimer = undefined;
+      this.sweepSoon();
+    });
+  }
+
+  #hasPages(): boolean {
+    const { buckets, engine } = this.#parts;
+    return buckets.some(({ db }) => engine.valueCount(pageBucketOf(db)) > 0);
   }
 
   #wake(): void {

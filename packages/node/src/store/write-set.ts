@@ -236,6 +236,7 @@ export class WriteSet implements PageReader, PageEditor {
   newIdentity(_db: number, position: number): Identity {
     const identity = this.#store.collections.newIdentity(position);
     this.#requireNoRollback();
+    this.#store.garbage.onNewId();
     return identity;
   }
 

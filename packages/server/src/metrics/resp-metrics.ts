@@ -17,6 +17,7 @@ export const ERROR_CODES: readonly string[] = [
   'WRONGPASS',
   'NOPERM',
   'UNKNOWN',
+  'UNBLOCKED',
   'LOADING',
   'MOVED',
   'TAKEN',

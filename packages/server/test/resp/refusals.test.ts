@@ -14,9 +14,9 @@ describe('an unknown command', () => {
   });
 
   test('that clients often try has an advice behind that, in any case', () => {
-    const answer = told('Lpush', 'l', 'x');
-    assert.match(answer, /^ERR unknown command 'Lpush', with args beginning with: 'l' 'x'; Torc keeps strings only/);
-    assert.match(told('XADD'), /^ERR unknown command 'XADD', with args beginning with:; Torc has no streams/);
+    const answer = told('Dump', 'l', 'x');
+    assert.match(answer, /^ERR unknown command 'Dump', with args beginning with: 'l' 'x'; to copy a key/);
+    assert.match(told('SYNC'), /^ERR unknown command 'SYNC', with args beginning with:; Torc does not use/);
   });
 
   for (const name of ['constructor', '__proto__', 'toString', 'hasOwnProperty', 'valueOf']) {

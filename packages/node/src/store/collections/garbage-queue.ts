@@ -24,6 +24,8 @@ export class GarbageQueue {
   createdPages = 0;
   /** Called in the middle of a write, so it must not read or write records. */
   onAdd: () => void = () => {};
+  /** Called, like `onAdd`, when a collection gets its first page. */
+  onNewId: () => void = () => {};
   #entries = new Map<string, Garbage>();
   #takenCount = 0;
 

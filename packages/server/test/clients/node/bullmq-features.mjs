@@ -36,7 +36,7 @@ const worker = new Worker(
   'features',
   async (job) => {
     started.push(job.name);
-    return PROCESSORS[job.name]?.(job);
+    return await PROCESSORS[job.name]?.(job);
   },
   options,
 );
@@ -52,7 +52,10 @@ await assert.rejects(resultOf(queue.add('failing', {})), /as intended/);
 const children = [1, 2, 3].map((number) => ({ name: 'child', queueName: 'features', data: { number } }));
 const flow = await flows.add({ name: 'parent', queueName: 'features', children });
 assert.equal(await resultOf(flow.job), 6);
-assert.deepEqual(progress.sort(), [1, 2, 3]);
+assert.deepEqual(
+  progress.sort((a, b) => a - b),
+  [1, 2, 3],
+);
 assert.deepEqual(await queue.getJobCounts('completed', 'failed', 'waiting'), { completed: 10, failed: 1, waiting: 0 });
 
 const repeated = new Promise((resolve) => {

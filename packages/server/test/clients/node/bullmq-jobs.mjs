@@ -1,5 +1,5 @@
 // A BullMQ worker or producer for `job-queues.ts`: `bullmq-jobs.mjs worker|producer [PREFIX]`.
-import { appendFileSync } from 'node:fs';
+import { appendFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { Queue, Worker } from 'bullmq';
 
@@ -7,7 +7,7 @@ const [role, prefix] = process.argv.slice(2);
 const options = { connection: { url: process.env.REDIS_URL }, ...(prefix === undefined ? {} : { prefix }) };
 
 if (role === 'worker') {
-  const complete = async (job) => appendFileSync(process.env.COMPLETED_FILE, `${job.data.number}\n`);
+  const complete = (job) => appendFile(process.env.COMPLETED_FILE, `${job.data.number}\n`);
   const worker = new Worker('numbers', complete, { ...options, concurrency: 10 });
   worker.on('error', (error) => console.error(error));
 } else {
