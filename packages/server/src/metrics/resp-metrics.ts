@@ -18,6 +18,7 @@ export const ERROR_CODES: readonly string[] = [
   'NOPERM',
   'UNKNOWN',
   'UNBLOCKED',
+  'WRONGTYPE',
   'LOADING',
   'MOVED',
   'TAKEN',
