@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { say } from '@torc/testkit/clients/user-talk';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
@@ -27,7 +28,7 @@ function peakBytes({ pid }: TorcProcess): number {
 async function write(client: RawClient, words: readonly (string | Uint8Array)[]): Promise<unknown> {
   for (;;) {
     const reply = await client.command(...words);
-    if (!(reply instanceof Error && reply.message.startsWith('OOM'))) return reply;
+    if (!(reply instanceof ErrorReply && reply.message.startsWith('OOM'))) return reply;
     await new Promise((resolve) => setTimeout(resolve, 100));
   }
 }
