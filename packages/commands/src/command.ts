@@ -54,7 +54,6 @@ export type CommandGroup =
 export type AclCategory =
   | 'admin'
   | 'bitmap'
-  | 'blocking'
   | 'connection'
   | 'dangerous'
   | 'geo'

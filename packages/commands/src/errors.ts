@@ -66,6 +66,7 @@ const INSTEAD: ReadonlyMap<string, string> = new Map(
         'Torc does not use Redis replication: it replicates between the nodes of a ring',
         'replicaof slaveof psync sync replconf failover',
       ],
+      ['Torc has no debugging commands for HyperLogLogs: GET returns the encoded value', 'pfdebug pfselftest'],
       ['use INFO server to see the version', 'lolwut'],
     ] as const
   ).flatMap(([advice, names]) => names.split(' ').map((name): [string, string] => [name, advice])),

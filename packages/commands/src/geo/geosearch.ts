@@ -99,12 +99,15 @@ function* search(call: Call, form: Form, acceptsStore: boolean): Steps {
   }
 }
 
-/** Returns the destination if the last storing option is `word`. Earlier ones have no effect. */
+/**
+ * Returns the key of the last option `word`. If a call has both STORE and STOREDIST, only the later one takes effect,
+ * but as in Redis, the user needs permission for both keys.
+ */
 function destinationArgs(args: CommandArgs, firstOption: number, word: string): number[] {
   let found: number[] = [];
   for (let arg = firstOption; arg + 1 < args.count; arg += 1) {
     if (!isWord(args, arg, 'store') && !isWord(args, arg, 'storedist')) continue;
-    found = isWord(args, arg, word) ? [arg + 1] : [];
+    if (isWord(args, arg, word)) found = [arg + 1];
     arg += 1;
   }
   return found;

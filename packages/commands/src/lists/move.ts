@@ -36,7 +36,6 @@ const MOVES = {
 const WAITS = {
   ...MOVES,
   flags: ['denyoom', 'noscript', 'blocking'],
-  categories: ['list', 'blocking'],
   blocking: blocksOnSource(LIST),
 } satisfies Partial<Row>;
 

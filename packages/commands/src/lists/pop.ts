@@ -70,7 +70,6 @@ function blockingPopRow(name: string, end: ListEnd): Row {
     writes: true,
     flags: ['noscript', 'blocking'],
     keySpecs: [{ flags: TAKES, last: -2 }],
-    categories: ['list', 'blocking'],
     blocking: blocksOnKeys(LIST),
     run(call): void {
       const { args, reply } = call;
@@ -127,7 +126,6 @@ const blmpop: Row = {
   writes: true,
   flags: ['blocking'],
   keySpecs: [{ flags: TAKES, countAt: 2 }],
-  categories: ['list', 'blocking'],
   blocking: blocksOnCountedKeys(LIST),
   ...sliced((call) => popFromFirst(call, 2, 1)),
 };

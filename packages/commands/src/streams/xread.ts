@@ -22,7 +22,6 @@ export const xread: Row = {
   complexity: 'O(log N + M) per stream, for M entries',
   syntax: '[COUNT count:integer] [BLOCK milliseconds:integer] STREAMS {key ... id ...}',
   flags: ['readonly', 'blocking'],
-  categories: ['stream', 'blocking'],
   keySpecs: [{ flags: ['RO', 'access'], keyword: 'STREAMS', last: -1, limit: 2, find: streamKeys }],
   blocking: { ...blocksOnStreams(false), isReady, resolve },
   ...sliced(read),

@@ -33,7 +33,6 @@ const xreadgroup: Row = {
   syntax: 'GROUP {group consumer} [COUNT count:integer] [BLOCK milliseconds:integer] [NOACK] STREAMS {key ... id ...}',
   writes: true,
   flags: ['blocking'],
-  categories: ['stream', 'blocking'],
   keySpecs: [{ flags: ['RO', 'access'], keyword: 'STREAMS', first: 4, last: -1, limit: 2, find: streamKeys }],
   blocking: { ...blocksOnStreams(true), isReady },
   ...sliced(read),

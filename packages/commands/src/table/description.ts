@@ -35,6 +35,7 @@ export function categoriesOf(command: Command): readonly string[] {
   if (flagsOf(command).includes('write')) found.add('write');
   if (flags.includes('readonly') && script === undefined) found.add('read');
   if (flags.includes('pubsub')) found.add('pubsub');
+  if (flags.includes('blocking')) found.add('blocking');
   if (flags.includes('admin')) found.add('admin').add('dangerous');
   found.add(flags.includes('fast') ? 'fast' : 'slow');
   return CATEGORIES.filter((name) => found.has(name));

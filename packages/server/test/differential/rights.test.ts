@@ -32,6 +32,11 @@ const SHORTEST = ROWS.map(({ name, arity }) => {
  */
 const STRICTER = /^\$"This user has no permissions to (write|read) every key, as '(flush(db|all)|sort(_ro)?)' does"$/;
 
+/** Redis 7.0 finds no keys in a PFMERGE without sources, so any user can create the destination. Torc checks it. */
+function isLoneMerge(command: readonly Buffer[]): boolean {
+  return command.length === 2 && String(command[0]) === 'pfmerge';
+}
+
 describe('rights are those of redis-server', {
   skip: againstRedis ? 'Torc is what is compared' : redisServerMissing,
 }, () => {
@@ -98,11 +103,17 @@ describe('rights are those of redis-server', {
     };
     const madeUp = keyed.flatMap((row) => Array.from({ length: 16 }, () => make(row)));
     // In Redis `%R~*` does not cover the empty key; in Torc it does.
-    const commands = madeUp.filter((command) => command.every(({ length }) => length > 0));
+    const commands = madeUp.filter((command) => command.every(({ length }) => length > 0) && !isLoneMerge(command));
     for (const keys of ['', '%R~*', '%W~*', '%R~[a-b]* %W~[b-z]*', '~?', '%R~a* (+@all %W~*)']) {
       await setUser(['+@all', ...keys.split(' ')]);
       await compare(commands, keys);
     }
+  });
+
+  test('PFMERGE without sources needs permission for its destination', async () => {
+    await setUser(['+@all', '~other']);
+    const { torc: verdict } = await pair.one('ACL', 'DRYRUN', 'u', 'PFMERGE', 'visits');
+    assert.equal(line(verdict), `$"This user has no permissions to access the 'visits' key"`);
   });
 
   test('random sequences of rules about commands, subcommands and categories', async () => {
