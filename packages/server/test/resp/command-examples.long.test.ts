@@ -40,11 +40,19 @@ async function confirmationOf(port: number, request: string): Promise<string> {
   return parts.map((part, at) => `${at + 1}) ${part}`).join('\n');
 }
 
+/** Uses a plain connection, because starting redis-cli is most of an example's cost. */
+async function flush(port: number): Promise<void> {
+  const line = await Line.open(port);
+  const [reply] = await line.send([['FLUSHALL']]);
+  line.socket.destroy();
+  assert.equal(reply?.text, 'OK');
+}
+
 async function assertTrue(port: number, example: CommandExample): Promise<void> {
   if (/^[ps]?subscribe$/.test(example.command)) {
     return assert.match(await confirmationOf(port, example.exchanges[0]?.request ?? ''), expectedOutput(example));
   }
-  await redisCli(port, ['FLUSHALL']);
+  await flush(port);
   const input = example.exchanges.map(({ request }) => `${request}\n`).join('');
   const { stdout } = await redisCli(port, ['--no-raw'], input);
   const answers = stdout.toString('utf8').replaceAll('\r', '').replace(TIME_TAKEN, '').trim();
