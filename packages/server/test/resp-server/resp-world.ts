@@ -128,6 +128,7 @@ export class RespWorld {
     const ports = portsOf({ clock, disk, probe, random: this.random.fork('node') });
     this.#node = await this.scheduler.settle(compose(ports, listener, this.#options));
     ledger.listen(this.#node);
+    const commandRandom = this.random.fork('commands');
     this.#server = new RespServer(this.#node, clock, {
       host: 'nowhere',
       port: 0,
@@ -140,7 +141,7 @@ export class RespWorld {
       sync: 'always',
       debugAllowed: false,
       saves: { list: () => Promise.resolve([]), remove: () => Promise.resolve() },
-      random: () => 0.5,
+      random: () => commandRandom.fraction(),
       shutdown: () => undefined,
       memoryBytes: this.#options.engine.memoryBytes,
       scriptWorkers: new SimScriptWorkers(clock, this.random.fork('scripts')),

@@ -62,7 +62,7 @@ class Generator {
   #value({ name, type, token }: SyntaxArgument): string {
     const draw = this.#draw;
     const { random } = draw;
-    if (name === 'numkeys') {
+    if (name === 'numkeys' || name === 'numfields') {
       this.#announced = 1 + random.int(3);
       return random.chance(95) ? String(this.#announced) : random.pick(['0', '-1', '99', 'x']);
     }
