@@ -1,10 +1,10 @@
-/** Gives a collection's contents to another key. */
+/** Copies or moves a collection's pages to another key. */
 import { copyWords } from '@torc/base/bytes';
 import type { Collection } from './collection.ts';
 import { OWNER_PAGE } from './pages/page-store.ts';
 import type { Span } from './pages/span.ts';
 
-/** The longest key with which an owner page can be changed by a splice. */
+/** Maximum key length for `changeOwner`, because a splice's lengths have 16 bits. */
 const MAX_OWNER_KEY_BYTES = 60_000;
 
 /**

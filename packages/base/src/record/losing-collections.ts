@@ -1,6 +1,6 @@
 /**
- * Only a winning version may be a collection. The collector frees the pages of any other, so its head must never become
- * visible again. A merge prefers the tombstone to the version that it replaces, so the result spreads.
+ * Only a winning version may be a collection. The collector frees the pages of a losing one, so its head must never
+ * become visible again, and is replaced with a tombstone. A merge prefers that tombstone, so it reaches all replicas.
  */
 import { orderStamp, type Sibling, type TorcRecord } from './record.ts';
 

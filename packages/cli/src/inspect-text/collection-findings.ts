@@ -5,7 +5,7 @@ import { checkStoredCollections } from '@torc/server/directory/check-stored-coll
 import type { Finding } from '@torc/storage/inspect/findings';
 import { printable } from '../keys/shown-bytes.ts';
 
-/** A single finding counts the further problems of the same kind. */
+/** Further problems of the same kind are only counted. */
 const MAX_LISTED = 100;
 
 type Advice = Pick<Finding, 'severity' | 'means' | 'next'>;

@@ -109,7 +109,7 @@ async function* byId(send: Send, key: Uint8Array): Pages {
   }
 }
 
-/** Asks for fewer elements from the first page on whose reply would be too long. */
+/** Once a reply is too long, asks for fewer elements in that page and all later ones. */
 class Pager {
   /** The number of elements that the latest page was asked for. */
   count = PAGE_ELEMENTS;

@@ -35,7 +35,7 @@ export class Draft {
   /** The first splice that `#content` does not include yet. */
   #unapplied = NONE;
   #content: ByteRange;
-  /** The size of the buffer that `#content` starts, or 0 while `#content` is the read-only base. */
+  /** The capacity of the buffer behind `#content`, or 0 while `#content` is the read-only base. */
   #capacityBytes = 0;
 
   constructor(journal: Journal, base: ByteRange) {

@@ -21,7 +21,7 @@ export interface Identity extends CollectionId {
 /** The number of the page that names the collection's key. */
 export const OWNER_PAGE = 0;
 
-/** The first byte of a page. Lower values are the level of a tree node. */
+/** The first byte of a page is one of these kinds, or else the level of a tree node. */
 export const OVERFLOW_KIND = 0xfe;
 export const OWNER_KIND = 0xff;
 

@@ -1,4 +1,4 @@
-/** A range of bytes that somebody else owns: a command's argument, or a key or value inside a page. */
+/** A borrowed range of bytes: a command's argument, or a key or value inside a page. */
 import { compareBytes, copyBytes, copyWords, equalBytes } from '@torc/base/bytes';
 import { cutRange } from '@torc/base/slab';
 

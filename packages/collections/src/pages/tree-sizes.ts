@@ -1,4 +1,4 @@
-/** The sizes at which trees change their shape. They are not part of the format: any sizes can read any tree. */
+/** The sizes at which trees change their shape. They are not part of the format, and do not affect reading. */
 export interface TreeSizes {
   /** A larger page is split. A page below a quarter of its size is merged with a neighbour. */
   readonly leafBytes: number;
@@ -9,7 +9,7 @@ export interface TreeSizes {
   readonly inlineBytes: number;
   /** A range of more entries is detached instead of being removed entry by entry. */
   readonly directRemovals: number;
-  /** Injects a bug: a sorted set believes its index even while members are detached. */
+  /** Injects a bug: a sorted set trusts its index even while members are detached. */
   readonly trustsIndex?: boolean;
 }
 

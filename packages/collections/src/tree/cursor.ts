@@ -1,9 +1,9 @@
 /**
  * A position in a tree: at an entry, or between two entries.
  *
- * An edit of a tree ends the position of all its cursors, including the one that made it. Edits of the collection's
- * other trees do not. A span that a cursor returns points into a page, and is valid until the next edit anywhere in the
- * collection has been made. It may be an argument of that edit. Use `Span.copy` to keep it for longer.
+ * An edit of a tree invalidates the position of all its cursors, including the one that made it. Edits of the
+ * collection's other trees do not. A span that a cursor returns points into a page, and is invalid after the next edit
+ * anywhere in the collection. It may still be passed to that edit. Use `Span.copy` to keep it for longer.
  */
 import { assert } from '@torc/base/assert';
 import { BrokenCollection } from '../pages/broken-collection.ts';
@@ -63,7 +63,10 @@ export class Cursor {
     return this.find(key) || this.#leaf.index < this.#leaf.slotCount || this.#enterNextLeaf();
   }
 
-  /** Moves to the entry with this rank, counted from 0. The tree's count stands for the end, and returns false. */
+  /**
+   * Moves to the entry with this rank, counted from 0. If it equals the tree's count, moves to the end and returns
+   * false.
+   */
   seekRank(rank: number): boolean {
     assert(rank >= 0 && rank <= this.#root.count, 'a rank must lie within its tree');
     let node = this.#openRoot();

@@ -70,7 +70,7 @@ export function limitOf({ level, page, root }: Node): number {
 }
 
 function placeOf(path: readonly Node[], depth: number, key: Span): Place {
-  // A new first leaf would need a separator for the old one. Only trees without keys can do without.
+  // A new first leaf would need a separator for the old one. Only trees with empty keys need none.
   let isFront = key.length === 0 && storedKeyBytes(path[depth] as Node, 0) === 0;
   let isBack = true;
   for (let at = 0; at <= depth; at += 1) {
@@ -116,7 +116,7 @@ function mustSplit(node: Node): boolean {
   return node.sizeBytes > limitOf(node) && node.slotCount >= (node.level === 0 ? 2 : MIN_SPLIT_CHILDREN);
 }
 
-/** Moves the last slots of a page to a new page, and returns that. */
+/** Moves the last slots of a page to a new page, and returns the new page. */
 function split(node: Node, place: Place): Child {
   node.reload();
   const { slotCount } = node;
@@ -169,7 +169,7 @@ function separatorBefore(node: Node, index: number): Span {
   return separatorOf(storedKey(node, index - 1, node.bodyAt(index - 1)), storedKey(node, index, node.bodyAt(index)));
 }
 
-/** Returns the shortest beginning of `right` that is greater than `left`, up to `STUB_KEY_BYTES`. */
+/** Returns the shortest prefix of `right` that is greater than `left`, up to `STUB_KEY_BYTES`. */
 function separatorOf(left: Span, right: Span): Span {
   const limit = Math.min(left.length, right.length, STUB_KEY_BYTES);
   let shared = 0;

@@ -88,7 +88,7 @@ export class Node {
     return this.openPage(parent.pageAt(index), parent.level - 1, parent.countAt(index));
   }
 
-  /** Opens a page, and checks that it matches what its parent says of it. */
+  /** Opens a page, and checks it against its parent's slot. */
   openPage(page: number, level: number, count: number): this {
     const content = this.root.head.readPage(page);
     this.page = page;
@@ -181,8 +181,8 @@ export class Node {
   }
 
   /**
-   * Like `Draft.splice`, for the position `at` in `bytes`. An edit with several splices makes the last one first, so
-   * that the positions of the others stay valid.
+   * Like `Draft.splice`, for the position `at` in `bytes`. An edit with several splices must make them from back to
+   * front, so that the positions of the others stay valid.
    */
   splice(at: number, removedBytes: number, insertedBytes: number): number {
     const { root } = this;

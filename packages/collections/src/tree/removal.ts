@@ -28,7 +28,7 @@ export function removeSlots(path: readonly Node[], depth: number, slotCount: num
   root.root.finishEdit(-removed);
 }
 
-/** Returns false, and changes nothing, if there is no neighbour with enough room. `count` is that of `node`. */
+/** Returns false, and changes nothing, if there is no neighbour with enough room. `node` has `count` entries. */
 function mergeWithNeighbour(node: Node, parent: Node, count: number): boolean {
   if (parent.slotCount === 1) return false;
   const isLeft = parent.index < parent.slotCount - 1;

@@ -10,7 +10,7 @@ import type { Span } from '../pages/span.ts';
 import { compareWithEntry, STUB_KEY_BYTES } from './entry.ts';
 import { INNER_SLOT_BYTES, LEAF_SLOT_BYTES, Node } from './node.ts';
 
-/** Finds the first entry whose key is at least `key`, and returns whether it is equal. `prefix` is that of `key`. */
+/** Finds the first entry whose key is at least `key`, and returns whether it is equal. `prefix` is `prefixOf(key)`. */
 export function searchLeaf(leaf: Node, key: Span, prefix: number): boolean {
   const { words } = leaf;
   const slots = leaf.slotAt(0);

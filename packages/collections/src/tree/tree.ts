@@ -14,7 +14,7 @@ import type { Root } from './root.ts';
 
 export class Tree {
   readonly root: Root;
-  /** The cursor of this class's own methods. */
+  /** The cursor that this class's methods share. */
   #own: Cursor | undefined;
 
   constructor(root: Root) {

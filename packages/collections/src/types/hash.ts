@@ -6,7 +6,7 @@
  * 2. Every field in the tree of expiries is also in the map.
  * 3. The record expires no later than the last field (`hash-lifetime.ts`), so a hash that exists has a live field.
  *
- * The fields that are passed to methods that edit must not point into the collection.
+ * A field that is passed to an editing method must not point into the collection.
  */
 import { HASH } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';

@@ -57,7 +57,7 @@ export interface Ranks {
 export class StreamGroup {
   readonly stream: Stream;
   readonly name: Span;
-  /** Call `save` after changing either of these two. */
+  /** Call `save` after changing this field or the next. */
   lastDeliveredId: StreamId = ZERO_ID;
   entriesRead: Long | undefined;
   readonly #tree: Tree;
@@ -154,7 +154,7 @@ export class StreamGroup {
     const own = this.pendingRanks(consumer);
     if (own.count === this.pendingRanks().count) this.#trim(this.#sections(PENDING, PENDING_BY_CONSUMER));
     else {
-      // Each removal from the earlier section moves the next listing of the consumer to the same rank.
+      // Each deletion from the list by ID lowers later ranks by one, so the consumer's next entry is at `own.first`.
       for (let left = own.count; left > 0; left -= 1) {
         this.#tree.delete(this.#pendingKey(undefined, idAt(this.cursorAt(own.first))));
         yield;

@@ -78,7 +78,7 @@ export class VisibleEntries<Entries extends Ranked = FieldMap> {
     }
   }
 
-  /** Selection sampling: takes each entry with the probability of still wanted to still unseen entries. */
+  /** Selection sampling: takes each entry with the probability (entries still wanted) / (entries left). */
   #select(random: () => number, count: number, visit: () => void): Steps {
     let wanted = count;
     let unseen = this.count;

@@ -76,7 +76,7 @@ class LongCommand {
   async complete(command: Command): Promise<Prepared> {
     const hold = this.#hold;
     try {
-      // Let the execution that was abandoned end first.
+      // Let the abandoned execution end first.
       await Promise.resolve();
       const steps = hold.isValid ? this.#start(command) : undefined;
       while (steps !== undefined && hold.isValid && !this.#runSlice(steps)) await this.#pause();

@@ -1,4 +1,4 @@
-/** Decides when a command that builds a collection yields. It can store its pages only there, so bytes count too. */
+/** Decides when a command that builds a collection yields. It stores pages only at a yield, so bytes count too. */
 const STEP_WORK = 64;
 
 /** An element counts once more for each multiple of this size. */

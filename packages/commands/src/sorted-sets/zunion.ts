@@ -35,7 +35,7 @@ interface Request extends Combination {
   readonly withScores: boolean;
 }
 
-/** Opens the sources, and then parses the options: in this order, Redis reports its errors. */
+/** Opens the sources, and then parses the options: Redis reports errors in this order. */
 function parseRequest(call: Call, operation: Operation, form: Form): Request {
   const { count } = call.args;
   const firstKey = form === 'store' ? 3 : 2;

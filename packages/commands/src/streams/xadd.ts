@@ -56,7 +56,7 @@ const xadd: Row = {
   },
 };
 
-/** `wanted` is a whole ID, only its milliseconds, or nothing. If the clock is behind, the last ID is counted up. */
+/** `wanted` is a whole ID, only its milliseconds, or nothing. If the clock is behind, the last ID is incremented. */
 function nextId(last: StreamId, wanted: StreamId | Long | undefined, nowMs: number): StreamId {
   if (last.isMax) abort('ERR The stream has exhausted the last possible ID, unable to add more items');
   if (wanted === undefined) return nowMs > last.ms ? new StreamId(nowMs, 0) : (last.next() as StreamId);

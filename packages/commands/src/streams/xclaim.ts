@@ -12,7 +12,7 @@ import { replyEntry, replyId } from './stream-reply.ts';
 
 /** XAUTOCLAIM examines this many pending entries for each one that it may claim. */
 const ATTEMPTS_PER_CLAIM = 10;
-/** A larger COUNT of XAUTOCLAIM has the same effect. The client continues from the returned cursor. */
+/** XAUTOCLAIM's COUNT is clamped to this value. The client continues from the returned cursor. */
 const MAX_AUTO_CLAIMS = 65_536;
 
 /** The claims of one command, whose arguments start with `key group consumer`. */

@@ -32,7 +32,7 @@ function* read(call: Call): Steps {
   const { firstKey, keyCount } = options;
   const reply = new ReadReply(call, keyCount);
   for (let arg = firstKey; arg < firstKey + keyCount; arg += 1) {
-    // A waiting client keeps waiting for a key that has got another type.
+    // A waiting client keeps waiting if the key now has another type.
     const stream = call.isWoken ? openIfStream(call, arg) : lookUpStream(call, arg);
     const after = afterId(call, stream, arg + keyCount);
     if (stream === undefined) continue;

@@ -1,6 +1,7 @@
 /**
- * One call of a blocking command, on the node that its client is connected to (`docs/internals/blocking.md`). The call
- * alternates between rounds of takes and waiting, until a take has found something or the call is ended.
+ * One call of a blocking command, on the node that its client is connected to (`docs/internals/blocking.md`). A "take"
+ * runs the command once, without waiting. The call alternates between rounds of takes and waiting, until a take has
+ * found something or the call is ended.
  *
  * 1. At most one take is under way, and none begins after `end`.
  * 2. The timeout and `end` wait for the outcome of that take. If it has found something, that is the reply.
@@ -66,7 +67,7 @@ export class BlockedCall {
   #joined: JoinedReply | undefined;
   #isTaking = false;
   #isSettled = false;
-  /** The reply to give unless the take under way finds something. */
+  /** The final reply, unless the pending take finds something. */
   #lastReply: Uint8Array | undefined;
   #timer: Timer | undefined;
 
@@ -92,7 +93,7 @@ export class BlockedCall {
     else this.#proceed();
   }
 
-  /** Ends the call with an error, or without one as if it had timed out. */
+  /** Ends the call with `error`, or as a timeout if there is none. */
   end(error?: string): void {
     if (this.#isSettled) return;
     this.#lastReply ??= error === undefined ? NULL_ARRAYS[this.#call.reply.protocol] : errorReply(error);
@@ -157,7 +158,7 @@ export class BlockedCall {
       part.args = resolvedArgs(taken.reply) ?? part.args;
       if (this.hasWaited) this.#arm(part);
     } else if (isError(taken.reply) || this.#parts.length === 1 || this.command.blocking.readsAllKeys !== true) {
-      // Entries that earlier takes have read are not dropped for an error. The client's next call will get the error.
+      // Return the entries that earlier takes have read. The client's next call will get the error.
       return this.#settle(this.#joined?.taken() ?? taken);
     } else (this.#joined ??= new JoinedReply()).add(taken);
     if (!this.#isSettled) this.#proceed();

@@ -39,7 +39,7 @@ export function takeHere(call: Call, command: Command, onTaken: OnTaken, prepare
   onTaken({ reply: reply.bytes.subarray(0, reply.end), waitBatch: call.waitBatch, tookUs });
 }
 
-/** Gives up a take that has only waited so far, if its call has been ended or the node has become a ring meanwhile. */
+/** Resumes a delayed take, or abandons it if its call has ended or the node has become a ring meanwhile. */
 function resumeHere(call: Call, command: Command, onTaken: OnTaken, prepared: Prepared): void {
   if (call.session.closing || call.ringHost !== undefined) onTaken(undefined);
   else takeHere(call, command, onTaken, prepared);
@@ -63,7 +63,7 @@ export function takeAtLeader(
   onTaken: OnTaken,
 ): void {
   const { writes } = command;
-  // A follower's copy may not have the entry yet for which the leader has woken the client.
+  // Read at the leader, because a follower may not yet have the entry that woke the client.
   const readLevel = session.readLevel === 'strict' ? 'strict' : 'quorum';
   const body = takeBody(args, db, reply.protocol, isWoken);
   const onEnd = (outcome: RequestOutcome): void => {

@@ -1,6 +1,6 @@
 /**
  * The clients that wait for keys of which this node is the leader (`docs/internals/blocking.md`). A waiter changes
- * nothing: it is only woken, and then takes with an ordinary command.
+ * nothing: it is only woken, and its client's node then runs the command again (a "take").
  *
  * 1. A key is examined after it has been written, and after its waiters have changed. That happens between commands, so
  *    the waiters never see the middle of a transaction or script.
@@ -116,8 +116,8 @@ export class Waiters {
   }
 
   /**
-   * Wakes the waiters whose keys are ready. This happens by itself after the current event. A caller that runs many
-   * commands in one event may call it between two of them, so that the waiters come before the next one.
+   * Wakes the waiters whose keys are ready. It runs automatically after the current event. A caller that runs many
+   * commands in one event may call it between two of them, so that the waiters are served before the next command.
    */
   serve(): void {
     if (this.#isBusy) return;
@@ -148,7 +148,7 @@ export class Waiters {
     const { reserved, waiters } = queue;
     while (this.#wakesLeft > 0 && waiters.length > 0) {
       const elements = this.#elementsOf(queue);
-      // The takes that have removed elements are most likely those of the waiters that were woken first.
+      // Assume that the removed elements were taken by the waiters that were woken first.
       while (reserved.length > elements) this.#release(reserved[0] as Waiter);
       const waiter = reserved.length < elements ? waiters.find(({ isWoken }) => !isWoken) : undefined;
       if (waiter === undefined) return;

@@ -1,6 +1,6 @@
 /**
- * The waits of this node's blocked clients. Each is kept registered as a waiter at the leader of its keys, which may be
- * this node (`docs/internals/blocking.md`).
+ * A wait represents one of this node's blocked clients. It is kept registered as a waiter at the leader of its keys,
+ * which may be this node (`docs/internals/blocking.md`).
  *
  * 1. An armed wait is renewed every `RENEW_MS`, and registered again when its keys have another leader. This repairs
  *    every lost message, and covers the changes that are not writes, such as an expiry or a rollback.
@@ -24,7 +24,7 @@ export const MAX_WAIT_BYTES: number = 64 * 1024 * 1024;
 const KEY_OVERHEAD_BYTES = 512;
 
 export interface WaitOwner {
-  /** A key may be ready. The owner takes, and then arms or ends the wait. */
+  /** A key may be ready. The owner runs its command again, and then arms or ends the wait. */
   woken(): void;
   /** The node is stopping. The owner must end the wait. */
   stopped(): void;
@@ -62,7 +62,7 @@ export class Wait implements WaitRequest {
 
 /** Connects the waits of a ring member to the leaders. */
 export interface WaitLink {
-  /** Returns a timestamp above all that this node knows. */
+  /** Returns a timestamp above all that this node has seen. */
   stamp(): number;
   /** Returns the node to register at, if there is one now, or `scattered` if the keys are in several partitions. */
   leaderOf(keys: readonly EngineKey[]): number | 'scattered' | undefined;

@@ -20,14 +20,14 @@ import { bucketRange, isBelow } from '../store/ranges.ts';
 /** Records in the order of their engine keys. They must not change during a check. */
 export interface SortedRecords {
   open(): Cursor;
-  /** Gives a cursor the block that it wants. */
+  /** Reads the block that a cursor is waiting for. */
   provide(cursor: Cursor): void;
 }
 
 export interface CollectionsReport {
   collections: number;
   pages: number;
-  /** The collections whose head and pages do not form valid trees. A whole copy never has any. */
+  /** The collections whose head and pages do not form valid trees. A complete replica never has any. */
   readonly broken: string[];
   /** The pages that no command can reach. There are none once the collector is idle. */
   readonly unreachable: string[];

@@ -1,4 +1,4 @@
-/** Defines whose pages a node's collector frees and how it writes, on a standalone node or as a leader. */
+/** Defines which pages a node's collector frees and how it writes, on a standalone node or as a leader. */
 import { type KeyRange, pageBucketOf } from '@torc/storage/key';
 import type { Bucket } from '../bucket.ts';
 import type { ExpiryScope } from '../expiry/expiry-scope.ts';
@@ -8,8 +8,8 @@ export interface CollectorScope extends Pick<ExpiryScope, 'confirmTime'> {
   /** The key ranges that this node is responsible for. Those outside the page buckets are ignored. */
   ranges(): readonly KeyRange[];
   /**
-   * Returns an object that stays the same while only this node writes at the position. Returns `later` if this node
-   * leads the partition but may not write now, and `elsewhere` if it does not lead it.
+   * Returns a token for the current term, which stays the same while this node is the only writer at the position.
+   * Returns `later` if this node leads the partition but may not write now, and `elsewhere` if it does not lead it.
    */
   termAt(db: number, position: number): object | 'later' | 'elsewhere';
   isSamePartition(db: number, position: number, other: number): boolean;

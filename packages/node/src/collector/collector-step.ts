@@ -1,8 +1,8 @@
 /**
  * One step of the collector on one collection. It reads the owner page and the head, and writes at most one entry.
  *
- * 1. Pages are freed in the same synchronous step that found that no head has their id. The frees therefore follow the
- *    head's replacement in the log, and cannot survive a rollback or a failover without it.
+ * 1. Checking that no head has the id, and freeing its pages, happen in one synchronous step. The frees therefore
+ *    follow the head's replacement in the log, and cannot survive a rollback or a failover without it.
  * 2. An expired head still has its id. It gets a tombstone first, or a slower clock would revive it without its pages.
  * 3. The owner page is freed last, so a sweep finds every unfinished collection.
  * 4. Nothing is written under a hold, or for an id that a long command is building.
@@ -53,7 +53,7 @@ interface Owned {
   readonly expiresAtMs: number;
 }
 
-/** A step that has waited for this many disk reads makes the remaining ones blocking. */
+/** After this many asynchronous disk reads, a step uses blocking reads. */
 const MAX_LOADS = 128;
 
 /** Minimum interval between two confirmations of the time, each of which costs a sync or a round trip. */

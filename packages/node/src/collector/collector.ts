@@ -6,8 +6,8 @@
  * lost. This file schedules the work, and `collector-step.ts` decides what is safe to free.
  *
  * The collector shares the time slices of background expiry. That share alone could fall behind clients that create
- * and delete collections at full speed. So while the collector has work, each page that a command creates obliges it to
- * free one, without resting.
+ * and delete collections at full speed. So while the collector has work, it frees one page for each page that commands
+ * create, without pausing.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
@@ -30,7 +30,7 @@ const RETRY_MS = 1000;
 
 const SWEEP_INTERVAL_MS = 3_600_000;
 
-/** While a commit has been pending for longer than this, the collector sleeps as long after each slice. */
+/** While a commit has been pending for longer than this time, the collector sleeps for this time after each slice. */
 const SLOW_COMMIT_MS = 250;
 
 /** A slice also ends after this many steps and pages, which bounds the size of its log batch. */
@@ -59,7 +59,7 @@ export class Collector {
   #round: Promise<void> = Promise.resolve();
   #hasFailed = false;
   #slice = { beganMs: 0, work: 0 };
-  /** How many of `GarbageQueue.createdPages` the collector has matched with work, or need not match. */
+  /** The part of `GarbageQueue.createdPages` for which the collector owes no more work. */
   #matchedPages = 0;
 
   constructor(parts: CollectorParts) {
@@ -88,12 +88,12 @@ export class Collector {
     this.sweepSoon();
   }
 
-  /** Changes whose pages this node frees and how, when it becomes a member of a ring. */
+  /** Replaces the scope when the node becomes a member of a ring. */
   use(scope: CollectorScope): void {
     this.#scope = scope;
   }
 
-  /** Schedules a sweep of the page buckets within `ranges`. The default is all that this node is responsible for. */
+  /** Schedules a sweep of the page buckets within `ranges`. Default: the whole scope. */
   sweepSoon(ranges: readonly KeyRange[] = this.#scope.ranges()): void {
     if (!this.#skipsSweeps) this.#sweep.add(ranges);
     this.#wake();
@@ -158,7 +158,8 @@ export class Collector {
     if (garbage.hasOverflowed) this.sweepSoon();
     garbage.hasOverflowed = false;
     let hasProgressed = false;
-    // The sweep leaves half of the queue to the writes, so it never causes an overflow, and with it another sweep.
+    // The sweep leaves half of the queue to the writes, so it cannot cause an overflow, which would start another
+    // sweep.
     if (this.#sweep.isDue && garbage.size < garbage.capacity / 2) {
       hasProgressed = (await this.#attempt(() => this.#sweep.step())) !== 'later';
       await this.#pace(1);

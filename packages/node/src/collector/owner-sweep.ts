@@ -16,7 +16,7 @@ const STEP_RECORDS = 64;
 export class OwnerSweep {
   readonly #engine: Engine;
   readonly #queue: GarbageQueue;
-  /** The ranges that wait, by their first bucket and position. */
+  /** Pending ranges, by their first bucket and position. */
   readonly #waiting = new Map<number, KeyRange>();
   /** The rest of the range that is being swept. A new request does not restart it, so every sweep ends. */
   #current: KeyRange | undefined;

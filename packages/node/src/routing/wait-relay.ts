@@ -17,7 +17,7 @@ import type { Router } from './router.ts';
 
 const LAPSE_MS: number = 3 * RENEW_MS;
 
-/** A message whose commands have reached this size takes no further wait. */
+/** No further wait is added to a message once its commands reach this size. */
 const MESSAGE_BYTES: number = 512 * 1024;
 
 export interface WaitRelayParts extends Needs<'clock' | 'node' | 'peers'> {

@@ -24,7 +24,7 @@ export interface Wait extends Sent {
 
 export interface RefusedWait {
   readonly wait: number;
-  /** The node that the sender takes for the leader of the wait's keys, or 0: u53. */
+  /** The node that the sender believes to lead the wait's keys, or 0: u53. */
   readonly leader: number;
 }
 

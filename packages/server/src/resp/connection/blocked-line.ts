@@ -21,7 +21,7 @@ interface Host {
 export class BlockedLine {
   /** Whether a blocking command has no reply yet. The connection's later commands must wait. */
   isOn = false;
-  /** Whether that command has found nothing at first. */
+  /** Whether that command's first attempt found nothing. */
   isWaiting = false;
   readonly #call: AdminCall;
   readonly #host: Host;
