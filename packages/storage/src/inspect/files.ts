@@ -1,6 +1,7 @@
 /** Lists and classifies the files of a data directory, for inspection. */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
+import { CHECKPOINTS } from '../care/checkpoint.ts';
 import { checkpointNumbers, logNumbers, manifestNumbers, TEMPORARY_SUFFIX } from '../commit-log/names.ts';
 import { tableNumbers } from '../sstable/names.ts';
 
@@ -15,6 +16,10 @@ export type FileKind =
   | 'lock'
   /** The files that hold a cluster node's identity and the cluster topology. The storage engine does not use them. */
   | 'member'
+  /** The ACL users and the function libraries. The storage engine does not use them either. */
+  | 'server'
+  /** The directory with the copies that checkpoints leave. */
+  | 'copies'
   | 'unknown';
 
 export interface FileReport {
@@ -72,6 +77,8 @@ function kindOf(path: string): FileKind {
   if (path === 'reserve') return 'reserve';
   if (path === 'LOCK' || path.startsWith('LOCK.')) return 'lock';
   if (path === 'identity' || path === 'cluster') return 'member';
+  if (path === 'users' || path === 'functions') return 'server';
+  if (path === CHECKPOINTS) return 'copies';
   const names = [path];
   if (tableNumbers(names).length > 0) return 'table';
   if (logNumbers(names).length > 0) return 'log';

@@ -169,7 +169,9 @@ test('a filter that denies its keys is an error', async () => {
 test('what a crash leaves is noted, and what is not of Torc too', async () => {
   const directory = Directory.from((await healthy()).image);
   const { disk } = directory;
-  for (const path of ['table-0000000009.tmp', 'salvaged-log-0000000001', 'notes.txt', 'LOCK', 'reserve', 'identity'])
+  const known = ['LOCK', 'reserve', 'identity', 'users', 'functions'];
+  disk.makeDirectory('checkpoints');
+  for (const path of ['table-0000000009.tmp', 'salvaged-log-0000000001', 'notes.txt', ...known])
     disk.create(path).close();
   disk.link(tableName(1), tableName(8));
   disk.link(logName(4), logName(3));
