@@ -4,6 +4,7 @@
  * behind.
  */
 import type { Timer } from '@torc/base/ports/clock';
+import { COLLECTIONS } from '@torc/base/ports/transport';
 import type { EngineKey } from '@torc/storage/key';
 import { runAside } from '@torc/storage/run-aside';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
@@ -179,6 +180,8 @@ export class WaitRelay implements WaitLink {
     const outgoing = this.#outgoing.get(peer);
     if (outgoing === undefined) return;
     this.#outgoing.delete(peer);
+    // A client can block before this node knows that a member runs an older release, which may then become the leader.
+    if (!peers.hasFeature(peer, COLLECTIONS)) return;
     const { waits, ended, woken, refused } = outgoing;
     const stamp = node.stamps.last;
     if (woken.length + refused.length > 0) peers.send(peer, { kind: 'wake', stamp, woken, refused });
