@@ -10,6 +10,7 @@
 import { asciiBytes } from '@torc/base/bytes';
 import type { Timer } from '@torc/base/ports/clock';
 import { MAX_WAIT_BYTES, type Wait } from '@torc/node/blocking/waits';
+import { runAside } from '@torc/storage/run-aside';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { argsFrom, type CommandArgs, copyArgs } from '../args.ts';
 import { awaitedKeys, type BlockingCommand, interestOf } from '../blocking/interest.ts';
@@ -40,6 +41,8 @@ export interface BlockedClient {
   waits?(): void;
   /** Returns the error that redirects the client to another node, if any. It is only called during `start`. */
   redirect?(): string | undefined;
+  /** Returns a promise for the end of a CLIENT PAUSE that applies to the command, if there is one. */
+  pause?(): Promise<unknown> | undefined;
 }
 
 /** The keys of a call that one take covers: all of them, or one if they are in several slots. */
@@ -115,6 +118,8 @@ export class BlockedCall {
   }
 
   #take(part: Part): void {
+    const pause = this.hasWaited ? this.#client.pause?.() : undefined;
+    if (pause !== undefined) return this.#proceedAfter(pause);
     const call = this.#call;
     const { ringHost } = call;
     const onTaken: OnTaken = (taken) => this.#onTaken(part, taken);
@@ -131,6 +136,13 @@ export class BlockedCall {
     if (problem !== undefined) return this.end(problem);
     this.#begin(part);
     takeAtLeader(call, this.command, { ringHost, arc: place.arc as number, session: this.#session }, onTaken);
+  }
+
+  #proceedAfter(pause: Promise<unknown>): void {
+    const resumed = pause.then(() => {
+      if (!this.#isSettled && !this.#isTaking) this.#proceed();
+    });
+    void runAside(this.#call.server.clock, resumed);
   }
 
   #begin(part: Part): void {

@@ -43,6 +43,7 @@ export class BlockedLine {
     const call = this.#call;
     const blocked: BlockedCall = new BlockedCall(call, command, timeoutMs, {
       redirect: () => this.#listener.redirect(command),
+      pause: () => call.server.pauses.waitFor(command),
       waits: () => {
         this.isWaiting = true;
         call.server.blockedClients += 1;
