@@ -1,6 +1,7 @@
 /** Forwards a command to the leader of its keys, or in parts to several leaders, and builds the client's reply. */
 import { CodecError } from '@torc/base/errors';
 import { type RequestOutcome, RoutedRequest } from '@torc/node/request';
+import { runAside } from '@torc/storage/run-aside';
 import { type CommandArgs, copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Caller, Command, ReplySink } from '../command.ts';
@@ -124,7 +125,8 @@ function forwardParts(
 ): void {
   if (command.isRead && command.acrossSlots === 'list') {
     const read = readMany(call, caller.args, ringHost, parts);
-    void read.then(([values, last]) => settleWith(call, command, caller, sink, values, last));
+    const settled = read.then(([values, last]) => settleWith(call, command, caller, sink, values, last));
+    void runAside(call.server.clock, settled);
     return;
   }
   const { args, db, reply } = call;

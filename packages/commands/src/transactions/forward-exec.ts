@@ -12,6 +12,7 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { groupBy } from '@torc/base/group-by';
 import type { RequestOutcome } from '@torc/node/request';
+import { runAside } from '@torc/storage/run-aside';
 import type { Call } from '../call.ts';
 import type { Forwarder } from '../command.ts';
 import { EXEC_ABORT } from '../errors.ts';
@@ -140,7 +141,8 @@ class ForwardedExec {
   }
 
   #answerLater(replies: Replies): void {
-    void this.#answer(replies).then(this.#settle, (error: unknown) => this.#settle(thrown(error)));
+    const settled = this.#answer(replies).then(this.#settle, (error: unknown) => this.#settle(thrown(error)));
+    void runAside(this.#call.server.clock, settled);
   }
 
   async #answer(replies: Replies): Promise<Render> {

@@ -8,6 +8,7 @@ import { readLevelAt } from '@torc/commands/routing/levels';
 import { SharedArc } from '@torc/commands/routing/shared-arc';
 import type { LeaderApi } from '@torc/node/request';
 import type { EngineKey } from '@torc/storage/key';
+import { runAside } from '@torc/storage/run-aside';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
 import type { AdminCall, ServerInfo } from '../admin/server-info.ts';
 import { keysAhead } from './connection/look-ahead.ts';
@@ -166,12 +167,13 @@ export class Dispatcher {
     this.isWaiting = true;
     this.isUnderWay = isUnderWay;
     this.#listener.waits(isUnderWay);
-    void work.then((prepared) => {
+    const resumed = work.then((prepared) => {
       this.isWaiting = false;
       this.isUnderWay = false;
       this.prepared = prepared;
       this.#listener.waited(isUnderWay);
     });
+    void runAside(this.#server.clock, resumed);
   }
 }
 

@@ -9,6 +9,7 @@ import { answerError, asRender, holding, publishing, type Render, thrown } from 
 import { isForwarded } from '@torc/commands/routing/shared-arc';
 import { forward, type Redirect } from '@torc/commands/routing/forward';
 import { hasSeveralKeys, type KeyHashes, keyHashes } from '@torc/commands/table/keys';
+import { runAside } from '@torc/storage/run-aside';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { SampleEnd } from '../../admin/heat/command-sampler.ts';
 import type { RingHost } from '../../admin/ring-host.ts';
@@ -174,7 +175,9 @@ export class RingLine {
     const beganMs = stats.mark();
     const answered = (render: Render): void =>
       this.#settleRender(slot, render, ({ bytes, end }, begin) => stats.answered(command, beganMs, bytes, begin, end));
-    void command.onRing?.(this.#call, host.ring, host).then(answered, (error: unknown) => answered(thrown(error)));
+    const rendered = command.onRing?.(this.#call, host.ring, host);
+    const settled = rendered?.then(answered, (error: unknown) => answered(thrown(error)));
+    if (settled !== undefined) void runAside(this.#call.server.clock, settled);
   }
 
   /**
