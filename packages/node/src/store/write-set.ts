@@ -273,7 +273,12 @@ export class WriteSet implements PageReader, PageEditor {
     const collision = this.#lastWith(hash);
     const previous = this.#findFrom(collision, key);
     const needsRecord = context !== undefined || previous?.record !== undefined;
-    let totals = this.#store.admit(key, next, this.#writes.at(-1) ?? NO_WRITES);
+    const before = this.#writes.at(-1) ?? NO_WRITES;
+    // An edit that also changes its head's expiry has been admitted already. It may be a removal on a full disk.
+    let totals =
+      previous?.draft !== undefined && previous.type === next.type
+        ? this.#store.measure(key, next.valueEnd - next.valueStart, before)
+        : this.#store.admit(key, next, before);
     const record = needsRecord ? this.#store.draft(this.record(key), next, context) : undefined;
     if (record !== undefined) totals = this.#store.admitRecord(record, next, totals);
     this.#add(key, next, { hash, collision, previous, record, draft: undefined, totals });
