@@ -28,9 +28,11 @@ export const DIFFERENCES: Script = {
     // Some settings are immutable in Torc, but not in Redis.
     await judge.differs(['CONFIG', 'SET', 'maxclients', '100'], /can't set immutable config/, '+"OK"');
     // For an unsupported command, Torc returns Redis's error text followed by advice on what to use instead.
-    const unknown = `-"ERR unknown command 'LPUSH', with args beginning with: 'l' 'x'; Torc keeps strings only`;
-    await judge.differs(['LPUSH', 'l', 'x'], new RegExp(`^${unknown.replaceAll(/[()']/g, '.')}`), ':"1"');
-    await judge.differs(['DEL', 'l'], ':"0"', ':"1"');
+    await judge.differs(
+      ['MIGRATE', '127.0.0.1', '1', 'absent', '0', '1'],
+      /^-"ERR unknown command 'MIGRATE', with args beginning with: '127.0.0.1' .*; to copy a key/,
+      '+"NOKEY"',
+    );
     // Commands that Torc has and Redis 7.0 lacks.
     await judge.differs(['CLIENT', 'SETINFO', 'LIB-NAME', 'me'], '+"OK"', /^-"ERR unknown subcommand/);
     await judge.differs(['CLIENT', 'NO-TOUCH', 'ON'], '+"OK"', /^-"ERR unknown subcommand/);
