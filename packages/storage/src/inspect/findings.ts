@@ -38,6 +38,7 @@ export type Advised =
   | 'notClosed'
   | 'orphan'
   | 'keptAside'
+  | 'savedCopies'
   | 'unknownFile'
   | 'oldFormat'
   | 'empty';
@@ -134,6 +135,11 @@ const ADVICE: Readonly<Record<Advised, Advice>> = {
     severity: 'note',
     means: 'An earlier `--salvage` preserved this file. Torc never reads it again',
     next: 'Delete the file once you no longer need it to recover lost data.',
+  },
+  savedCopies: {
+    severity: 'note',
+    means: 'This directory holds the copies that `SAVE` and `BGSAVE` made. They are not part of this check',
+    next: 'To check a copy, run `torc fsck` on its directory.',
   },
   unknownFile: {
     severity: 'note',

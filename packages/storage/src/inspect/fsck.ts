@@ -196,6 +196,7 @@ class Fsck {
     for (const { path, kind } of this.#files) {
       if (kind === 'temporary') this.#findings.add('orphan', { path }, 'unfinished temporary file');
       if (kind === 'salvaged') this.#findings.add('keptAside', { path }, 'damaged file kept by a salvage');
+      if (kind === 'copies') this.#findings.add('savedCopies', { path }, 'saved copies were not checked');
       if (kind === 'unknown') this.#findings.add('unknownFile', { path }, 'unrecognized file name');
     }
   }

@@ -184,6 +184,7 @@ test('what a crash leaves is noted, and what is not of Torc too', async () => {
     `${logName(3)}: already flushed: recovery starts at segment 4`,
     `${logName(5)}: no record of a clean shutdown`,
     `${logName(5)}: 40 bytes follow the last complete frame`,
+    'checkpoints: saved copies were not checked',
     'notes.txt: unrecognized file name',
     'salvaged-log-0000000001: damaged file kept by a salvage',
     'table-0000000009.tmp: unfinished temporary file',
