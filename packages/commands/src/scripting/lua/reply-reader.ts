@@ -51,6 +51,8 @@ export class ReplyReader {
         return tagged(runtime, 'map', this.#entries(true));
       case '~':
         return tagged(runtime, 'set', this.#entries(false));
+      case ',':
+        return tagged(runtime, 'double', Number(this.#line().replace('inf', 'Infinity')));
       case '=':
         return tagged(runtime, 'verbatim_string', this.#verbatim());
       default:

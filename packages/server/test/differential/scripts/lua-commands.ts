@@ -21,9 +21,11 @@ return {{map = {a = {1}}}, {set = {a = true}}, {map = {}}, {verbatim_string = {}
 return setmetatable({}, {__index = function() return 'hidden' end})
 redis.setresp(3) return {true, false}
 redis.setresp(3) return {type(redis.call('GET', KEYS[1])), #redis.call('MGET', KEYS[1], KEYS[2])}
+redis.setresp(3) local k = KEYS[1] redis.call('DEL', k) redis.call('ZADD', k, 1.5, 'a', '-inf', 'b', 'inf', 'c', 1e30, 'd') local r = {redis.call('ZSCORE', k, 'a').double * 2, redis.call('ZRANGE', k, 0, -1, 'WITHSCORES')} redis.call('DEL', k) return r
+redis.setresp(3) local k = KEYS[1] redis.call('HSET', k, 'f', 'v') local r = {redis.call('HGETALL', k)} redis.call('DEL', k) redis.call('SADD', k, 'm') r[2] = redis.call('SMEMBERS', k) redis.call('DEL', k) return r
 return {redis.call('GET', KEYS[1]) == false, redis.call('MGET', KEYS[1], KEYS[2])}
 return redis.call('SET', KEYS[1], ARGV[2]).ok .. redis.call('GET', KEYS[1])
-local r = {} for i, n in ipairs{0.1, 1e17, 12, -0.5, 2^53, 1e-7} do redis.call('SET', KEYS[1], n) r[i] = redis.call('GET', KEYS[1]) end return r
+local r = {} for i, n in ipairs{0.1, 1e17, 12, -0.5, 2^53, 1 - 2^53, 1e15, 1e-7} do redis.call('SET', KEYS[1], n) r[i] = redis.call('GET', KEYS[1]) end return r
 redis.call('SET', KEYS[1], '9007199254740993') return {redis.call('INCRBY', KEYS[1], 0), redis.call('DECRBY', KEYS[2], 7)}
 redis.call('SET', KEYS[1], 'text') return redis.call('INCR', KEYS[1])
 return redis.pcall('INCR', KEYS[1])
