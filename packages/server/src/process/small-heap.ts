@@ -15,6 +15,8 @@ import process from 'node:process';
 import { setFlagsFromString } from 'node:v8';
 
 const OLD_GROWTH_PERCENT = 30;
+/** The most that one full collection moves. */
+const MAX_COMPACTED_MIB = 1;
 
 /** Sets the V8 flags that limit heap growth. Call this early: the flags do not shrink a heap that has already grown. */
 export function keepHeapSmall(): void {
@@ -29,13 +31,17 @@ export function keepHeapSmall(): void {
 
 /**
  * Shortens garbage collection pauses. Pauses grow when V8 compacts the heap or waits for its helper threads, so this
- * disables compaction and most helper threads. The threads for marking and sweeping stay enabled, because they cannot
- * safely be disabled after startup.
+ * limits compaction and disables most helper threads. The threads for marking and sweeping stay enabled, because they
+ * cannot safely be disabled after startup. Compaction must stay enabled too: without it, commands with thousands of
+ * arguments fragment the old generation, which then keeps growing.
  */
 function keepCollectionsShort(): void {
-  const off = ['compact', 'parallel-scavenge', 'parallel-compaction', 'parallel-pointer-update'];
+  const off = ['parallel-scavenge', 'parallel-compaction', 'parallel-pointer-update'];
   off.push('concurrent-array-buffer-sweeping');
-  // Disable this feature only on Node.js 26 and later. Older versions do not know the flag, and would print an error.
-  if (Number.parseInt(process.versions.node, 10) >= 26) off.push('parallel-gc-clearing');
+  // Older versions of Node.js do not know these two flags, and would print an error.
+  if (Number.parseInt(process.versions.node, 10) >= 26) {
+    off.push('parallel-gc-clearing');
+    setFlagsFromString(`--compaction-max-evacuated-bytes-mb=${MAX_COMPACTED_MIB}`);
+  }
   for (const flag of off) setFlagsFromString(`--no-${flag}`);
 }
