@@ -6,6 +6,7 @@
 /** Formats a number as `%.14g`, which is Lua's `tostring`, or with another precision. `redis.call` needs 17. */
 export function formatNumber(value: number, precision = 14): string {
   if (precision >= 14 && isPlainInteger(value)) return `${value}`;
+  // A safe integer has at most 16 digits. Zero is excluded because JavaScript omits the sign of -0.
   if (precision >= 16 && value !== 0 && Number.isSafeInteger(value)) return `${value}`;
   return (isNegative(value) ? '-' : '') + formatMagnitude(Math.abs(value), 'g', precision, false);
 }

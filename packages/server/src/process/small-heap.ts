@@ -15,7 +15,7 @@ import process from 'node:process';
 import { setFlagsFromString } from 'node:v8';
 
 const OLD_GROWTH_PERCENT = 30;
-/** The most that one full collection moves. */
+/** Maximum size of the objects that V8 relocates to defragment the heap, per full garbage collection. */
 const MAX_COMPACTED_MIB = 1;
 
 /** Sets the V8 flags that limit heap growth. Call this early: the flags do not shrink a heap that has already grown. */
@@ -32,13 +32,13 @@ export function keepHeapSmall(): void {
 /**
  * Shortens garbage collection pauses. Pauses grow when V8 compacts the heap or waits for its helper threads, so this
  * limits compaction and disables most helper threads. The threads for marking and sweeping stay enabled, because they
- * cannot safely be disabled after startup. Compaction must stay enabled too: without it, commands with thousands of
- * arguments fragment the old generation, which then keeps growing.
+ * cannot safely be disabled after startup. Compaction must stay enabled too: without it, bulk loads of a sorted set
+ * fragment the old generation, which then grows although its live size is constant.
  */
 function keepCollectionsShort(): void {
   const off = ['parallel-scavenge', 'parallel-compaction', 'parallel-pointer-update'];
   off.push('concurrent-array-buffer-sweeping');
-  // Older versions of Node.js do not know these two flags, and would print an error.
+  // V8 prints an error for an unknown flag, so these are set only on Node.js 26 and later, which has both.
   if (Number.parseInt(process.versions.node, 10) >= 26) {
     off.push('parallel-gc-clearing');
     setFlagsFromString(`--compaction-max-evacuated-bytes-mb=${MAX_COMPACTED_MIB}`);

@@ -138,7 +138,7 @@ const ADVICE: Readonly<Record<Advised, Advice>> = {
   },
   savedCopies: {
     severity: 'note',
-    means: 'This directory holds the copies that `SAVE` and `BGSAVE` made. They are not part of this check',
+    means: 'This directory holds saved copies of the data, such as those from `SAVE`. They are not part of this check',
     next: 'To check a copy, run `torc fsck` on its directory.',
   },
   unknownFile: {
