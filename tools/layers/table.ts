@@ -44,7 +44,7 @@ export const layers: readonly Layer[] = [
   {
     name: 'cli',
     about: 'the command line',
-    imports: ['server', 'client', 'sim', 'storage', 'wire', 'base'],
+    imports: ['server', 'client', 'sim', 'rdb', 'storage', 'wire', 'base'],
     testsMay: [],
     pure: false,
     entries: ['main.ts'],
@@ -76,7 +76,7 @@ export const layers: readonly Layer[] = [
   {
     name: 'commands',
     about: 'Redis commands: table, execution, routing',
-    imports: ['lua', 'node', 'collections', 'storage', 'wire', 'base'],
+    imports: ['lua', 'node', 'collections', 'rdb', 'storage', 'wire', 'base'],
     testsMay: ['sim'],
     pure: true,
     entries: [],
@@ -111,6 +111,14 @@ export const layers: readonly Layer[] = [
     about: 'counted B+trees for the collection types',
     imports: ['base'],
     testsMay: ['sim'],
+    pure: true,
+    entries: [],
+  },
+  {
+    name: 'rdb',
+    about: "Redis's file and DUMP formats",
+    imports: ['base'],
+    testsMay: [],
     pure: true,
     entries: [],
   },

@@ -1,0 +1,33 @@
+/** Collects the items of a collection into events of limited size. */
+import type { ContentEvent, OmittedData } from '../events.ts';
+
+/** A parser for the content of a collection. It yields `undefined` while it waits for input. */
+export type Content = Generator<ContentEvent | OmittedData | undefined, void, void>;
+
+const MAX_ITEMS = 1024;
+const MAX_BYTES: number = 1024 * 1024;
+
+export class Batch<Item> {
+  readonly #eventOf: (items: readonly Item[]) => ContentEvent;
+  #items: Item[] = [];
+  #sizeBytes = 0;
+
+  constructor(eventOf: (items: readonly Item[]) => ContentEvent) {
+    this.#eventOf = eventOf;
+  }
+
+  /** Returns whether the batch is now full. */
+  add(item: Item, sizeBytes: number): boolean {
+    this.#sizeBytes += sizeBytes;
+    return this.#items.push(item) >= MAX_ITEMS || this.#sizeBytes > MAX_BYTES;
+  }
+
+  /** Emits the items, if there are any. */
+  *flush(): Content {
+    if (this.#items.length === 0) return;
+    const event = this.#eventOf(this.#items);
+    this.#items = [];
+    this.#sizeBytes = 0;
+    yield event;
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * Parsers for lists, sets, sorted sets and hashes. A large collection is a count followed by its elements. A small one
+ * is a single string in a packed encoding, and a list is a sequence of such strings.
+ */
+import { CodecError } from '@torc/base/errors';
+import { listpackItems } from '../encodings/listpack.ts';
+import { itemBytes, itemInteger, itemScore, nextItem, type PackedItems } from '../encodings/packed-item.ts';
+import { ziplistItems } from '../encodings/ziplist.ts';
+import type { HashField, ScoredMember } from '../events.ts';
+import { Batch, type Content } from './batch.ts';
+import { type Input, OVERSIZED, type Waiting } from './input.ts';
+
+type Unpack = (bytes: Uint8Array) => PackedItems;
+
+/** The kinds of nodes in a list of listpacks. */
+const SINGLE_ELEMENT = 1;
+const PACKED_ELEMENTS = 2;
+
+/** In place of the length of a score's text, these bytes stand for special values. */
+const SPECIAL_SCORES: Readonly<Record<number, number>> = { 253: Number.NaN, 254: Infinity, 255: -Infinity };
+
+export function* countedElements(input: Input): Content {
+  const batch = elementBatch();
+  for (let left = yield* input.length(); left > 0; left -= 1) {
+    const element = input.tryString() ?? (yield* input.string());
+    if (batch.add(element, element.length)) yield* batch.flush();
+  }
+  yield* batch.flush();
+}
+
+export function* packedElements(input: Input, unpack: Unpack): Content {
+  const batch = elementBatch();
+  for (const item of yield* packedItems(input, unpack)) {
+    const element = itemBytes(item);
+    if (batch.add(element, element.length)) yield* batch.flush();
+  }
+  yield* batch.flush();
+}
+
+export function* listOfZiplists(input: Input): Content {
+  for (let left = yield* input.length(); left > 0; left -= 1) yield* packedElements(input, ziplistItems);
+}
+
+export function* listOfListpacks(input: Input): Content {
+  for (let left = yield* input.length(); left > 0; left -= 1) {
+    const nodeKind = yield* input.length();
+    if (nodeKind === PACKED_ELEMENTS) yield* packedElements(input, listpackItems);
+    else if (nodeKind === SINGLE_ELEMENT) yield { kind: 'elements', elements: [yield* input.string()] };
+    else throw new CodecError(`a list has a node of the unknown kind ${nodeKind}`);
+  }
+}
+
+export function* countedScores(input: Input, encoding: 'binary' | 'text'): Content {
+  const batch = scoreBatch();
+  for (let left = yield* input.length(); left > 0; left -= 1) {
+    const member = input.tryString() ?? (yield* input.string());
+    const score = yield* encoding === 'binary' ? input.double() : textScore(input);
+    if (Number.isNaN(score)) throw new CodecError('a score is not a number');
+    if (batch.add({ member, score }, member.length)) yield* batch.flush();
+  }
+  yield* batch.flush();
+}
+
+function* textScore(input: Input): Waiting<number> {
+  const length = yield* input.byte();
+  return SPECIAL_SCORES[length] ?? itemScore(yield* input.raw(length));
+}
+
+export function* packedScores(input: Input, unpack: Unpack): Content {
+  const batch = scoreBatch();
+  const items = yield* packedItems(input, unpack);
+  for (const item of items) {
+    const member = itemBytes(item);
+    if (batch.add({ member, score: itemScore(nextItem(items)) }, member.length)) yield* batch.flush();
+  }
+  yield* batch.flush();
+}
+
+/**
+ * Redis starts with the earliest expiry, and precedes each field with its distance from that time plus 1, or with 0.
+ * Valkey follows each value with its expiry, or with -1.
+ */
+export function* countedFields(input: Input, expiries: 'none' | 'redis' | 'valkey'): Content {
+  const batch = fieldBatch();
+  const earliestMs = expiries === 'redis' ? yield* input.timeMs() : 0;
+  for (let left = yield* input.length(); left > 0; left -= 1) {
+    const distanceMs = expiries === 'redis' ? yield* input.length() : 0;
+    const field = input.tryString() ?? (yield* input.string());
+    const value = input.tryString() ?? (yield* input.string());
+    const timeMs = expiries === 'valkey' ? yield* input.timeMs() : distanceMs === 0 ? -1 : earliestMs + distanceMs - 1;
+    const expiresAtMs = timeMs === -1 ? undefined : timeMs;
+    if (batch.add({ field, value, expiresAtMs }, field.length + value.length)) yield* batch.flush();
+  }
+  yield* batch.flush();
+}
+
+/** With expiries, the earliest one comes first, and each value is followed by its own, or by 0. */
+export function* packedFields(input: Input, unpack: Unpack, expiries: 'none' | 'redis'): Content {
+  const batch = fieldBatch();
+  if (expiries === 'redis') yield* input.timeMs();
+  const items = yield* packedItems(input, unpack);
+  for (const item of items) {
+    const field = itemBytes(item);
+    const value = itemBytes(nextItem(items));
+    const timeMs = expiries === 'redis' ? Number(itemInteger(nextItem(items))) : 0;
+    const expiresAtMs = timeMs === 0 ? undefined : timeMs;
+    if (batch.add({ field, value, expiresAtMs }, field.length + value.length)) yield* batch.flush();
+  }
+  yield* batch.flush();
+}
+
+function* packedItems(input: Input, unpack: Unpack): Waiting<PackedItems> {
+  const bytes = input.tryString() ?? (yield* input.string());
+  return bytes === OVERSIZED ? noItems() : unpack(bytes);
+}
+
+function* noItems(): PackedItems {
+  yield* [];
+}
+
+function elementBatch(): Batch<Uint8Array> {
+  return new Batch((elements) => ({ kind: 'elements', elements }));
+}
+
+function scoreBatch(): Batch<ScoredMember> {
+  return new Batch((members) => ({ kind: 'scores', members }));
+}
+
+function fieldBatch(): Batch<HashField> {
+  return new Batch((fields) => ({ kind: 'fields', fields }));
+}

@@ -1,0 +1,190 @@
+/**
+ * A streaming reader for the RDB files of Redis 5 to 8.8 and Valkey up to 9.1.
+ *
+ *     for await (const chunk of file) {
+ *       reader.push(chunk);
+ *       for (let event = reader.next(); event !== undefined; event = reader.next()) await apply(event);
+ *     }
+ *     reader.finish();
+ *
+ * Its memory is bounded by a chunk, a batch, a few times `maxStringBytes`, and 32 MiB for a group's pending entries.
+ * The checksum is at the end of the file, so events may precede the error that reports them as damaged.
+ */
+import { latin1Text, printableText, readU32 } from '@torc/base/bytes';
+import { CodecError } from '@torc/base/errors';
+import type { RdbEvent, RdbKey } from '../events.ts';
+import { NEWEST_REDIS_VERSION, OPCODE, TYPE, VALKEY_VERSION } from '../format.ts';
+import { skipKeyMetadata, skipModuleValue } from './foreign-values.ts';
+import { Input, OVERSIZED, type Waiting } from './input.ts';
+import { stringEvent, valueEvents } from './value.ts';
+
+export interface RdbReaderOptions {
+  /** A key is skipped if it has a longer string, or a longer block of packed elements. Default: 32 MiB. */
+  readonly maxStringBytes?: number;
+}
+
+type Events = Generator<RdbEvent | undefined, void, void>;
+
+const HEADER_BYTES = 9;
+const FIRST_VERSION_WITH_CHECKSUM = 5;
+const MAX_SHOWN_KEY_BYTES = 100;
+
+export class RdbReader {
+  readonly #input: Input;
+  readonly #events: Events;
+  #version = 0;
+  #db = 0;
+  /** The expiry and the module metadata of the next key precede its type. */
+  #expiresAtMs: number | undefined;
+  #hasMetadata = false;
+  /** The key whose value is being read. */
+  #key: RdbKey | undefined;
+  #isDone = false;
+  #failure: CodecError | undefined;
+
+  constructor({ maxStringBytes = 32 * 1024 * 1024 }: RdbReaderOptions = {}) {
+    this.#input = new Input(maxStringBytes);
+    this.#events = this.#file();
+  }
+
+  /** Whether the end of the file has been read, and its checksum verified. */
+  get isDone(): boolean {
+    return this.#isDone;
+  }
+
+  /** The number of bytes consumed. Once the reader is done, it is the size of the file; later bytes are ignored. */
+  get offset(): number {
+    return this.#input.offset;
+  }
+
+  /** The caller must not change the chunk afterwards, because events refer to its bytes. */
+  push(chunk: Uint8Array): void {
+    if (!this.#isDone) this.#input.push(chunk);
+  }
+
+  /** Returns `undefined` if the reader needs more input, or is done. Throws a `CodecError` for an invalid file. */
+  next(): RdbEvent | undefined {
+    if (this.#failure !== undefined) throw this.#failure;
+    try {
+      return this.#events.next().value ?? undefined;
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error;
+      this.#failure = this.#version === 0 ? error : new CodecError(`${error.message} (${this.#position()})`);
+      throw this.#failure;
+    }
+  }
+
+  /** Call it at the end of the input, after `next` has returned `undefined`. Throws if the file is incomplete. */
+  finish(): void {
+    if (this.#isDone) return;
+    throw this.#failure ?? new CodecError(`the RDB file is truncated (${this.#position()})`);
+  }
+
+  *#file(): Events {
+    const input = this.#input;
+    this.#version = versionOf(latin1Text(yield* input.raw(HEADER_BYTES)));
+    yield { kind: 'header', dialect: this.#version === VALKEY_VERSION ? 'valkey' : 'redis', version: this.#version };
+    for (;;) {
+      const code = input.tryByte() ?? (yield* input.byte());
+      if (code === OPCODE.end) break;
+      if (code >= OPCODE.keyMetadata) {
+        yield* this.#record(code);
+        continue;
+      }
+      input.excess = undefined;
+      const name = input.tryString() ?? (yield* input.string());
+      const key = { db: this.#db, name, expiresAtMs: this.#expiresAtMs };
+      this.#key = key;
+      if (this.#hasMetadata) yield { kind: 'omitted', key, detail: 'metadata of a module' };
+      // Most keys are strings, which are read without a further generator.
+      const value = code === TYPE.string ? input.tryString() : undefined;
+      if (value !== undefined) yield stringEvent(input, key, value);
+      else yield* valueEvents(input, this.#version, code, key);
+      this.#key = undefined;
+      this.#expiresAtMs = undefined;
+      this.#hasMetadata = false;
+    }
+    if (this.#version >= FIRST_VERSION_WITH_CHECKSUM) yield* this.#verifyChecksum();
+    this.#isDone = true;
+  }
+
+  /** Reads anything other than a key. */
+  *#record(opcode: number): Events {
+    const input = this.#input;
+    switch (opcode) {
+      case OPCODE.expiryMs:
+        this.#expiresAtMs = yield* input.timeMs();
+        return;
+      case OPCODE.expirySeconds:
+        this.#expiresAtMs = (readU32(yield* input.raw(4), 0) | 0) * 1000;
+        return;
+      case OPCODE.database:
+        this.#db = yield* input.length();
+        return;
+      case OPCODE.aux:
+        return yield { kind: 'aux', name: latin1Text(yield* input.string()), value: latin1Text(yield* input.string()) };
+      case OPCODE.library: {
+        const code = yield* input.string();
+        return yield code === OVERSIZED ? omitted('an oversized function library') : { kind: 'library', code };
+      }
+      case OPCODE.moduleData:
+        return yield omitted(`global data of the module type ${yield* skipModuleValue(input)}`);
+      case OPCODE.keyMetadata:
+        if (this.#version === VALKEY_VERSION) throw new CodecError(SLOT_IMPORT);
+        this.#hasMetadata = true;
+        return yield* skipKeyMetadata(input);
+      case OPCODE.frequency:
+        yield* input.byte();
+        return;
+      case OPCODE.idleTime:
+        return yield* skipLengths(input, 1);
+      case OPCODE.databaseSizes:
+        return yield* skipLengths(input, 2);
+      case OPCODE.slotSizes:
+        return yield* skipLengths(input, 3);
+      default:
+        throw new CodecError(`the opcode ${opcode} is unknown`);
+    }
+  }
+
+  *#verifyChecksum(): Waiting<void> {
+    const computed = this.#input.checksum();
+    const stored = yield* this.#input.raw(computed.length);
+    // A server with `rdbchecksum no` writes zeros.
+    if (stored.every((byte) => byte === 0) || stored.every((byte, at) => byte === computed[at])) return;
+    throw new CodecError('the RDB file is damaged: its checksum is wrong');
+  }
+
+  #position(): string {
+    const name = this.#key?.name.subarray(0, MAX_SHOWN_KEY_BYTES);
+    return `at byte ${this.offset}${name === undefined ? '' : `, in the key "${printableText(name)}"`}`;
+  }
+}
+
+const SLOT_IMPORT =
+  'Valkey saved this file while it was importing slots, so it has only some of their keys: ' +
+  'finish or cancel the migration, and save again';
+
+/** Whether these bytes, at least six, are the start of an RDB file. */
+export function startsAsRdb(bytes: Uint8Array): boolean {
+  return /^(?:REDIS\d|VALKEY)/.test(latin1Text(bytes, 0, 6));
+}
+
+function versionOf(header: string): number {
+  const [, redis, valkey] = /^(?:REDIS(\d{4})|VALKEY(\d{3}))$/.exec(header) ?? [];
+  const version = Number(redis ?? valkey ?? 0);
+  if (version === 0) throw new CodecError('not an RDB file: it does not start with REDIS or VALKEY and a version');
+  if (redis === undefined ? version === VALKEY_VERSION : version <= NEWEST_REDIS_VERSION) return version;
+  throw new CodecError(
+    `the RDB file has version ${version}; this release reads up to ${NEWEST_REDIS_VERSION} (Redis 8.8), ` +
+      `and ${VALKEY_VERSION} (Valkey 9.1)`,
+  );
+}
+
+function omitted(detail: string): RdbEvent {
+  return { kind: 'omitted', key: undefined, detail };
+}
+
+function* skipLengths(input: Input, count: number): Waiting<void> {
+  for (let left = count; left > 0; left -= 1) yield* input.length();
+}
