@@ -1,0 +1,228 @@
+/** Reads JSON Lines, in the format of `docs/reference/json-lines.md`, into the events that an RDB file would give. */
+import { CodecError } from '@torc/base/errors';
+import { compareEntryIds, ZERO_ENTRY_ID } from '@torc/rdb/entry-id';
+import type { CollectionType, ContentEvent, EntryId, PendingEntry, RdbEvent, RdbKey, StreamEntry } from '@torc/rdb/events';
+import { LineSplitter } from './lines.ts';
+import {
+  arrayOf,
+  bytesOf,
+  counterOf,
+  entryIdOf,
+  expiryOf,
+  flagOf,
+  invalid,
+  isObject,
+  type JsonObject,
+  objectOf,
+  scoreOf,
+  wholeOf,
+} from './values.ts';
+
+const TYPES = ['string', 'list', 'set', 'zset', 'hash', 'stream', 'library'] as const;
+const STRING_PROPERTIES = ['db', 'key', 'type', 'value', 'expiresAtMs'];
+const COLLECTION_PROPERTIES = [...STRING_PROPERTIES, 'more', 'incomplete'];
+const STREAM_PROPERTIES = [...COLLECTION_PROPERTIES, 'state', 'group', 'consumer', 'pending'];
+const BATCH_ITEMS = 1024;
+const BATCH_BYTES = 1024 * 1024;
+/** The end-of-file marker that some editors append. */
+const CTRL_Z = '\u001A';
+
+/** The parts of a stream, in the order in which they must first appear. */
+const STAGE = { entries: 0, state: 1, group: 2, consumer: 3 } as const;
+
+/** A collection whose last line has not been read yet. */
+interface OpenKey {
+  readonly key: RdbKey;
+  readonly type: CollectionType;
+  stage: number;
+  lastId: EntryId;
+  entryCount: bigint;
+}
+
+export class JsonLinesDecoder {
+  readonly #lines: LineSplitter;
+  #open: OpenKey | undefined;
+
+  /** `start` has the first two bytes of the input, which must also be pushed. */
+  constructor(start: Uint8Array) {
+    this.#lines = new LineSplitter(start);
+  }
+
+  /** `undefined` ends the input. Throws a `CodecError` with the line and the cause. */
+  *push(chunk: Uint8Array | undefined): Generator<RdbEvent> {
+    try {
+      for (const line of this.#lines.push(chunk)) {
+        // `trim` also removes a byte-order mark.
+        const text = line.trim();
+        if (text !== '' && text !== CTRL_Z) yield* this.#record(parsed(text));
+      }
+      if (chunk === undefined && this.#open !== undefined) {
+        throw new CodecError('the file is truncated: its last record has "more": true');
+      }
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error;
+      throw new CodecError(`line ${this.#lines.lineNumber}: ${error.message}`);
+    }
+  }
+
+  *#record(record: JsonObject): Generator<RdbEvent> {
+    const type = TYPES.find((name) => name === (record['type'] ?? 'string'));
+    if (type === undefined) throw invalid(record['type'], '"type"', `one of ${TYPES.join(', ')}`);
+    if (this.#open !== undefined && (type !== this.#open.type || !isSameKey(keyOf(record), this.#open.key))) {
+      throw new CodecError('the previous record has "more": true, but this one has another key or type');
+    }
+    if (type === 'library') {
+      yield { kind: 'library', code: bytesOf(objectOf(record, 'a library', ['type', 'value'])['value'], '"value"') };
+    } else if (type === 'string') {
+      objectOf(record, 'the record', STRING_PROPERTIES);
+      yield { kind: 'string', key: keyOf(record), value: bytesOf(record['value'], 'the "value" of a string') };
+    } else yield* this.#collection(record, type);
+  }
+
+  *#collection(record: JsonObject, type: CollectionType): Generator<RdbEvent> {
+    objectOf(record, 'the record', type === 'stream' ? STREAM_PROPERTIES : COLLECTION_PROPERTIES);
+    const isLast = !flagOf(record['more'], '"more"');
+    const open = this.#open ?? { key: keyOf(record), type, stage: 0, lastId: ZERO_ENTRY_ID, entryCount: 0n };
+    if (this.#open === undefined) yield { kind: 'begin', key: open.key, type };
+    this.#open = isLast ? undefined : open;
+    if (flagOf(record['incomplete'], '"incomplete"')) {
+      this.#open = undefined;
+      return yield { kind: 'skipped', key: open.key, reason: 'too-large', detail: 'a value whose export is incomplete' };
+    }
+    if (type === 'stream') yield* streamContent(record, open, isLast);
+    else yield* plainContent(record['value'], type);
+    if (isLast) yield { kind: 'end' };
+  }
+}
+
+function parsed(text: string): JsonObject {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    // The parser's message quotes the input, which may have control characters.
+    const cause = error.message.replaceAll(/[\p{Cc}\p{Cf}]/gu, '?');
+    throw new CodecError(`invalid JSON (${cause}): expected an RDB file, or one JSON object on each line`);
+  }
+  if (isObject(value)) return value;
+  throw new CodecError("expected one JSON object on each line; jq -c '.[]' converts an array to that form");
+}
+
+function keyOf(record: JsonObject): RdbKey {
+  const db = wholeOf(record['db'] ?? 0, '"db"');
+  return { db, name: bytesOf(record['key'], '"key"'), expiresAtMs: expiryOf(record['expiresAtMs']) };
+}
+
+function isSameKey(a: RdbKey, b: RdbKey): boolean {
+  return a.db === b.db && Buffer.compare(a.name, b.name) === 0;
+}
+
+function* plainContent(value: unknown, type: CollectionType): Generator<ContentEvent> {
+  if (type === 'hash') {
+    const all = pairsOf(value, 'field', 'value', 'expiresAtMs').map((pair) => ({
+      field: bytesOf(pair['field'], 'a field'),
+      value: bytesOf(pair['value'], "a field's value"),
+      expiresAtMs: expiryOf(pair['expiresAtMs']),
+    }));
+    for (const fields of batchesOf(all, (one) => one.field.length + one.value.length)) yield { kind: 'fields', fields };
+  } else if (type === 'zset') {
+    const all = pairsOf(value, 'member', 'score').map((pair) => ({
+      member: bytesOf(pair['member'], 'a member'),
+      score: scoreOf(pair['score']),
+    }));
+    for (const members of batchesOf(all, ({ member }) => member.length)) yield { kind: 'scores', members };
+  } else {
+    const all = arrayOf(value, '"value"').map((element) => bytesOf(element, 'an element'));
+    for (const elements of batchesOf(all, ({ length }) => length)) yield { kind: 'elements', elements };
+  }
+}
+
+/** Accepts an array of objects with the given properties, or one object that maps the first to the second. */
+function pairsOf(value: unknown, first: string, second: string, ...optional: string[]): readonly JsonObject[] {
+  if (isObject(value)) return Object.entries(value).map(([name, item]) => ({ [first]: name, [second]: item }));
+  const properties = [first, second, ...optional];
+  return arrayOf(value, `the list of ${first}s`).map((item) => objectOf(item, `a ${first}`, properties));
+}
+
+function* streamContent(record: JsonObject, open: OpenKey, isLast: boolean): Generator<ContentEvent> {
+  const { value, state, group, consumer, pending } = record;
+  if (value !== undefined) {
+    if (open.stage !== STAGE.entries) throw new CodecError('the entries of a stream must precede its state and groups');
+    const all = arrayOf(value, '"value"').map((entry) => entryOf(entry, open));
+    const sizeOf = ({ strings }: StreamEntry): number => strings.reduce((sum, { length }) => sum + length, 0);
+    for (const entries of batchesOf(all, sizeOf)) yield { kind: 'entries', entries };
+  }
+  if (open.stage === STAGE.entries && (state !== undefined || group !== undefined || isLast)) {
+    open.stage = STAGE.state;
+    yield stateOf(state, open);
+  } else if (state !== undefined) throw new CodecError('a stream has only one "state", which precedes its groups');
+  if (group !== undefined) {
+    const { name, lastDeliveredId, entriesRead } = objectOf(group, '"group"', GROUP_PROPERTIES);
+    open.stage = STAGE.group;
+    yield {
+      kind: 'group',
+      name: bytesOf(name, "a group's name"),
+      lastDeliveredId: entryIdOf(lastDeliveredId, '"lastDeliveredId"'),
+      entriesRead: entriesRead === undefined ? undefined : counterOf(entriesRead, '"entriesRead"'),
+    };
+  }
+  if (consumer !== undefined) {
+    if (open.stage < STAGE.group) throw new CodecError('a "consumer" must follow its "group"');
+    const { name, seenAtMs = 0 } = objectOf(consumer, '"consumer"', ['name', 'seenAtMs']);
+    open.stage = STAGE.consumer;
+    yield { kind: 'consumer', name: bytesOf(name, "a consumer's name"), seenAtMs: wholeOf(seenAtMs, '"seenAtMs"') };
+  }
+  if (pending !== undefined) {
+    if (open.stage < STAGE.consumer) throw new CodecError('"pending" must follow its "consumer"');
+    for (const entries of batchesOf(arrayOf(pending, '"pending"').map(pendingOf), () => 0)) {
+      yield { kind: 'pending', entries };
+    }
+  }
+}
+
+const GROUP_PROPERTIES = ['name', 'lastDeliveredId', 'entriesRead'];
+
+function entryOf(value: unknown, open: OpenKey): StreamEntry {
+  const entry = objectOf(value, 'a stream entry', ['id', 'fields']);
+  const id = entryIdOf(entry['id'], '"id"');
+  if (compareEntryIds(id, open.lastId) <= 0) throw new CodecError('the IDs of a stream must be above 0-0, and ascend');
+  open.lastId = id;
+  open.entryCount += 1n;
+  const strings = pairsOf(entry['fields'], 'field', 'value').flatMap((pair) => [
+    bytesOf(pair['field'], 'a field'),
+    bytesOf(pair['value'], "a field's value"),
+  ]);
+  if (strings.length === 0) throw new CodecError('a stream entry needs at least one field');
+  return { id, strings };
+}
+
+function stateOf(value: unknown, { lastId, entryCount }: OpenKey): ContentEvent {
+  if (value === undefined) return { kind: 'stream-state', lastId, maxDeletedId: ZERO_ENTRY_ID, entriesAdded: entryCount };
+  const state = objectOf(value, '"state"', ['lastId', 'maxDeletedId', 'entriesAdded']);
+  return {
+    kind: 'stream-state',
+    lastId: entryIdOf(state['lastId'], '"lastId"'),
+    maxDeletedId: entryIdOf(state['maxDeletedId'], '"maxDeletedId"'),
+    entriesAdded: counterOf(state['entriesAdded'], '"entriesAdded"'),
+  };
+}
+
+function pendingOf(value: unknown): PendingEntry {
+  const { id, deliveredAtMs, deliveries } = objectOf(value, 'a pending entry', ['id', 'deliveredAtMs', 'deliveries']);
+  return {
+    id: entryIdOf(id, '"id"'),
+    deliveredAtMs: wholeOf(deliveredAtMs, '"deliveredAtMs"'),
+    deliveries: counterOf(deliveries, '"deliveries"'),
+  };
+}
+
+function* batchesOf<Item>(items: readonly Item[], sizeOf: (item: Item) => number): Generator<readonly Item[]> {
+  let [start, sizeBytes] = [0, 0];
+  for (const [at, item] of items.entries()) {
+    sizeBytes += sizeOf(item);
+    if (at + 1 - start < BATCH_ITEMS && sizeBytes <= BATCH_BYTES && at + 1 < items.length) continue;
+    yield items.slice(start, at + 1);
+    [start, sizeBytes] = [at + 1, 0];
+  }
+}
