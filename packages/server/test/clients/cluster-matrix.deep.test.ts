@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { redisServerMissing } from '../differential/redis-process.ts';
+import { redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { torcOnly } from '@torc/testkit/processes/launch';
 import { type Cell, cellText, type Event, EVENTS, runMatrix, VERDICTS } from './cluster-matrix.ts';
 import { ClusterProbe, type Library, missingOf } from './cluster-probe.ts';

@@ -1,7 +1,7 @@
 /** A Torc ring and a Redis Cluster behind one interface, so that the same events can happen to both. */
 import assert from 'node:assert/strict';
 import type { ChangeStatus } from '../../src/status.ts';
-import { RedisProcess } from '../differential/redis-process.ts';
+import { RedisProcess } from '@torc/testkit/processes/redis-process';
 import { freeRow } from '@torc/testkit/processes/free-ports';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, type Reply, textOf } from '@torc/testkit/clients/reply-reader';

@@ -4,7 +4,7 @@ import { after, before, beforeEach, describe, test } from 'node:test';
 import { torcOnly } from '@torc/testkit/processes/launch';
 import { Pair, type Sent } from '../differential/pair.ts';
 import { Seeded } from '../differential/random.ts';
-import { RedisProcess, redisServerMissing } from '../differential/redis-process.ts';
+import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { line, type ReplyTree } from '../differential/reply-tree.ts';
 import { LoneNode } from '../support/lone-node.ts';
 

@@ -9,7 +9,7 @@ import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { LedTalk } from '../support/led-talk.ts';
 import { Pair, type PairOfReplies, type Sent } from './pair.ts';
 import { Seeded } from './random.ts';
-import { newerServer, RedisProcess } from './redis-process.ts';
+import { newerServer, RedisProcess } from '@torc/testkit/processes/redis-process';
 import { line } from './reply-tree.ts';
 
 const REDIS = newerServer('redis-server', '8.8', 'TORC_REDIS_8');

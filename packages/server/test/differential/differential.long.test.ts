@@ -11,7 +11,7 @@ import { againstRedis } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { Coverage } from './coverage.ts';
 import { Line } from './pair.ts';
-import { RedisProcess, redisServerMissing } from './redis-process.ts';
+import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { CHANGES } from './scripts/changes.ts';
 import { CLUSTER } from './scripts/cluster.ts';
 import { CLIENTS } from './scripts/clients.ts';

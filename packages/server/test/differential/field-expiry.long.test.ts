@@ -7,7 +7,7 @@ import { LedTalk } from '../support/led-talk.ts';
 import { LoneNode } from '../support/lone-node.ts';
 import { type Line, Pair } from './pair.ts';
 import { Seeded } from './random.ts';
-import { newerServer, RedisProcess } from './redis-process.ts';
+import { newerServer, RedisProcess } from '@torc/testkit/processes/redis-process';
 import { line } from './reply-tree.ts';
 
 const REDIS = newerServer('redis-server', '8.8', 'TORC_REDIS_8');

@@ -13,7 +13,7 @@ import { torcOnly } from '@torc/testkit/processes/launch';
 import { LedNode } from '../support/led-node.ts';
 import { Coverage } from './coverage.ts';
 import { Line } from './pair.ts';
-import { RedisProcess, redisServerMissing } from './redis-process.ts';
+import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { isOnlyTorc } from './rules.ts';
 import { CHANGES } from './scripts/changes.ts';
 import { CLIENTS } from './scripts/clients.ts';

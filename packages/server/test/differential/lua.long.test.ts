@@ -15,7 +15,7 @@ import { EDGE_CASES, UNCAUGHT_ERRORS } from './lua/edge-cases.ts';
 import { LIBRARY_CALLS } from './lua/library-calls.ts';
 import { ProgramGenerator } from './lua/programs.ts';
 import { Seeded } from './random.ts';
-import { RedisProcess, redisServerMissing } from './redis-process.ts';
+import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 
 const caseCount = Number(process.env['TORC_LUA_CASES'] ?? 1000);
 const seed = Number(process.env['TORC_SEED'] ?? 1);

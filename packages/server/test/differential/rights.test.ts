@@ -14,7 +14,7 @@ import { SecretFiles } from '@torc/testkit/clients/user-talk';
 import { makeCommand } from './arguments.ts';
 import { Pair, type Sent } from './pair.ts';
 import { Seeded } from './random.ts';
-import { RedisProcess, redisServerMissing } from './redis-process.ts';
+import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { line } from './reply-tree.ts';
 import { isOnlyTorc } from './rules.ts';
 

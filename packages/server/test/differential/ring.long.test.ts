@@ -10,7 +10,7 @@ import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { Coverage } from './coverage.ts';
 import { Line } from './pair.ts';
-import { RedisProcess, redisServerMissing } from './redis-process.ts';
+import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { isOnlyTorc } from './rules.ts';
 import { CHANGES } from './scripts/changes.ts';
 import { COMPLAINTS } from './scripts/complaints.ts';

@@ -6,7 +6,7 @@ import { torcOnly } from '@torc/testkit/processes/launch';
 import { LoneNode } from '../support/lone-node.ts';
 import { Pair } from './pair.ts';
 import { Seeded } from './random.ts';
-import { RedisProcess, redisServerMissing } from './redis-process.ts';
+import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { line } from './reply-tree.ts';
 
 const ELEMENTS = Array.from({ length: 30 }, (_, n) => (n * 7) % 31);

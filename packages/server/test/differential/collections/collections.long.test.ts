@@ -11,7 +11,7 @@ import { torcOnly } from '@torc/testkit/processes/launch';
 import { LedRing } from '../../support/led-ring.ts';
 import { LoneNode } from '../../support/lone-node.ts';
 import { Coverage } from '../coverage.ts';
-import { RedisProcess, redisServerMissing } from '../redis-process.ts';
+import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { runSuite, type SuiteRunOptions } from './suite-run.ts';
 import { rowsOf, SUITES } from './suites.ts';
 

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freeRow } from '@torc/testkit/processes/free-ports';
+import { freeRow } from './free-ports.ts';
 
 const READY_MS = 60_000;
 const running = new Set<ChildProcess>();
@@ -44,13 +44,14 @@ export function newerServer(command: string, version: string, variable: string):
 
 export class RedisProcess implements AsyncDisposable {
   readonly port: number;
+  /** The server's working directory, in which SAVE writes `dump.rdb`. */
+  readonly folder: string;
   readonly #child: ChildProcess;
-  readonly #folder: string;
 
   private constructor(port: number, child: ChildProcess, folder: string) {
     this.port = port;
     this.#child = child;
-    this.#folder = folder;
+    this.folder = folder;
   }
 
   static start(...flags: readonly string[]): Promise<RedisProcess> {
@@ -83,6 +84,6 @@ export class RedisProcess implements AsyncDisposable {
       this.#child.kill('SIGKILL');
       await once(this.#child, 'exit');
     }
-    await rm(this.#folder, { recursive: true, force: true });
+    await rm(this.folder, { recursive: true, force: true });
   }
 }
