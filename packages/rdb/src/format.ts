@@ -70,6 +70,3 @@ export const ENTRY_HAS_NODE_FIELDS = 2;
 
 /** The value of a group's number of read entries when it is unknown. */
 export const UNKNOWN_ENTRIES_READ: bigint = (1n << 64n) - 1n;
-
-/** A DUMP payload ends with a u16 version and a checksum. */
-export const PAYLOAD_TRAILER_BYTES = 10;

@@ -49,6 +49,13 @@ export class Crc64 {
     return this;
   }
 
+  copy(): Crc64 {
+    const copy = new Crc64();
+    copy.#low = this.#low;
+    copy.#high = this.#high;
+    return copy;
+  }
+
   /** Returns the checksum as it is stored: eight bytes, little-endian. */
   digest(): Uint8Array {
     const bytes = new Uint8Array(8);

@@ -22,6 +22,12 @@ const INT32 = 0xf3;
 const INT64 = 0xf4;
 const END = 0xff;
 
+/**
+ * Redis 7.0 writes these sizes of an item with a leading zero byte, and Redis 8.8 and Valkey 9.1 without. Each of them
+ * reads only its own form. The reader accepts both, and the writer follows Redis 7.0.
+ */
+const PADDED_SIZES: readonly number[] = [0x3fff, 0x1fffff, 0xfffffff];
+
 export function* listpackItems(bytes: Uint8Array): PackedItems {
   const reader: ByteReader = new ByteReader('listpack', bytes);
   reader.require(reader.u32() === bytes.length, 'wrong size');
@@ -30,7 +36,9 @@ export function* listpackItems(bytes: Uint8Array): PackedItems {
   for (let first = reader.u8(); first !== END; first = reader.u8()) {
     const start = reader.at - 1;
     const item = readItem(reader, first);
-    reader.take(backLengthBytes(reader.at - start));
+    const sizeBytes = reader.at - start;
+    const isPadded = PADDED_SIZES.includes(sizeBytes) && bytes[reader.at] === 0;
+    reader.take(backLengthBytes(sizeBytes) + Number(isPadded));
     count += 1;
     yield item;
   }
@@ -98,17 +106,13 @@ export class ListpackWriter {
   /** Appends the item's size in groups of 7 bits, big-endian. All bytes but the first have their top bit set. */
   #endItem(start: number): void {
     const sizeBytes = this.#out.end - start;
-    const top = backLengthBytes(sizeBytes) - 1;
+    const top = backLengthBytes(sizeBytes) + Number(PADDED_SIZES.includes(sizeBytes)) - 1;
     this.#out.u8(sizeBytes >>> (7 * top));
     for (let group = top - 1; group >= 0; group -= 1) this.#out.u8(0x80 | ((sizeBytes >>> (7 * group)) & 0x7f));
     this.#count += 1;
   }
 }
 
-/** Except for the first, each limit is one less than the bits would allow. That is how Redis reads and writes them. */
 function backLengthBytes(itemBytes: number): number {
-  if (itemBytes <= 0x7f) return 1;
-  if (itemBytes < 0x3fff) return 2;
-  if (itemBytes < 0x1fffff) return 3;
-  return itemBytes < 0xfffffff ? 4 : 5;
+  return Math.ceil((32 - Math.clz32(itemBytes)) / 7);
 }

@@ -19,6 +19,8 @@ export type Waiting<Result> = Generator<undefined, Result, void>;
 /** Replaces a string that is too long. Compare by identity. */
 export const OVERSIZED: Uint8Array = new Uint8Array(0);
 
+export const DEFAULT_MAX_STRING_BYTES: number = 32 * 1024 * 1024;
+
 const TWO_32 = 4294967296;
 
 export class Input {

@@ -15,7 +15,7 @@ import { CodecError } from '@torc/base/errors';
 import type { RdbEvent, RdbKey } from '../events.ts';
 import { NEWEST_REDIS_VERSION, OPCODE, TYPE, VALKEY_VERSION } from '../format.ts';
 import { skipKeyMetadata, skipModuleValue } from './foreign-values.ts';
-import { Input, OVERSIZED, type Waiting } from './input.ts';
+import { DEFAULT_MAX_STRING_BYTES, Input, OVERSIZED, type Waiting } from './input.ts';
 import { stringEvent, valueEvents } from './value.ts';
 
 export interface RdbReaderOptions {
@@ -42,7 +42,7 @@ export class RdbReader {
   #isDone = false;
   #failure: CodecError | undefined;
 
-  constructor({ maxStringBytes = 32 * 1024 * 1024 }: RdbReaderOptions = {}) {
+  constructor({ maxStringBytes = DEFAULT_MAX_STRING_BYTES }: RdbReaderOptions = {}) {
     this.#input = new Input(maxStringBytes);
     this.#events = this.#file();
   }
