@@ -61,7 +61,7 @@ export const layers: readonly Layer[] = [
     name: 'server',
     about: 'sockets, files, signals, workers: the I/O shell',
     imports: ['commands', 'node', 'collections', 'storage', 'wire', 'base'],
-    testsMay: ['sim', 'client', 'cluster'],
+    testsMay: ['sim', 'client', 'cluster', 'rdb'],
     pure: false,
     entries: ['ports/executor-worker-entry.ts', 'scripts/script-thread-entry.ts', 'engine-jobs.ts'],
   },

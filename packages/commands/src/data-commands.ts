@@ -9,6 +9,8 @@ import { LEVEL_ROWS } from './connection/level.ts';
 import { PING_ROWS } from './connection/ping.ts';
 import { time } from './connection/time.ts';
 import { wait } from './connection/wait.ts';
+import { DUMP_ROWS } from './dump/dump.ts';
+import { restore } from './dump/restore.ts';
 import { GEOADD_ROWS } from './geo/geoadd.ts';
 import { GEOSEARCH_ROWS } from './geo/geosearch.ts';
 import { HEXPIRE_ROWS } from './hashes/hexpire.ts';
@@ -22,7 +24,7 @@ import { FLUSH_ROWS } from './keys/flush.ts';
 import { KEYS_ROWS } from './keys/keys.ts';
 import { object } from './keys/object.ts';
 import { RENAME_ROWS } from './keys/rename.ts';
-import { scan } from './keys/scan.ts';
+import { scan, torcScan } from './keys/scan.ts';
 import { swapdb } from './keys/swapdb.ts';
 import { TTL_ROWS } from './keys/ttl.ts';
 import { LIST_ROWS } from './lists/list-rows.ts';
@@ -58,6 +60,7 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...family('bitmap', [...BIT_ROWS, ...BITFIELD_ROWS, bitop]),
   ...family('generic', [...DEL_ROWS, ...EXPIRE_ROWS, ...RENAME_ROWS, ...TTL_ROWS, object]),
   ...family('generic', [...FLUSH_ROWS, ...KEYS_ROWS, ...SORT_ROWS, scan, swapdb]),
+  ...family('generic', [...DUMP_ROWS, restore, torcScan]),
   ...family('list', LIST_ROWS),
   ...family('sorted-set', SORTED_SET_ROWS),
   ...family('geo', [...GEOADD_ROWS, ...GEOSEARCH_ROWS]),

@@ -57,10 +57,7 @@ function oneLine(text: string): string {
 const INSTEAD: ReadonlyMap<string, string> = new Map(
   (
     [
-      [
-        'to copy a key, read it with GET and PTTL, then write it with SET and PX',
-        'dump restore restore-asking migrate',
-      ],
+      ['to copy a key, read it with DUMP and PTTL, then write it with RESTORE', 'restore-asking migrate'],
       ['there is no append-only file to rewrite: compaction runs automatically', 'bgrewriteaof'],
       [
         'Torc does not use Redis replication: it replicates between the nodes of a ring',

@@ -43,6 +43,11 @@ export class Hash {
     return this.map.count - this.#expiries.countUntil(this.nowMs);
   }
 
+  /** Counts the live fields that have an expiry. */
+  expiringCount(): number {
+    return this.#expiries.count - this.#expiries.countUntil(this.nowMs);
+  }
+
   has(field: Span): boolean {
     return this.map.find(field) && !this.isExpired(field);
   }

@@ -33,7 +33,7 @@ export interface User {
   readonly isNopass: boolean;
   /** Passwords as hexadecimal SHA-256 hashes, as in Redis. */
   readonly hashes: readonly string[];
-  /** Stored only to be written back to the ACL file: Torc has no RESTORE. */
+  /** Stored only to be written back to the ACL file: RESTORE always checks the whole payload. */
   readonly sanitize: 'sanitize-payload' | 'skip-sanitize-payload' | undefined;
   readonly root: Selector;
   /** Additional selectors, which ACL rules write in parentheses. */

@@ -7,7 +7,7 @@ import { badExpiry, expiryOption, type ExpiryOption, momentOf } from '../values/
 export const FIELDS_SYNTAX = 'FIELDS {numfields:integer field ...}';
 
 /** The latest expiry of a field, as in Redis. It lies in the year 4199. */
-const MAX_EXPIRY_MS = 2 ** 46 - 1;
+export const MAX_EXPIRY_MS: number = 2 ** 46 - 1;
 const MAX_FIELDS = 2 ** 31 - 1;
 
 const CONDITIONS = ['nx', 'xx', 'gt', 'lt'] as const;

@@ -47,9 +47,14 @@ export function finishChange(call: Call, hash: Hash, event: KeyEvent, secondEven
     if (removeKey(call, 1)) notify(call, 'del', 1);
     return;
   }
+  storeLifetime(call, hash);
+}
+
+/** Gives the record of an edited hash the expiry that its fields require. The hash must have a live field. */
+export function storeLifetime(call: Call, hash: Hash): void {
   const expiresAtMs = hash.updateLifetime();
   if (expiresAtMs === hash.recordExpiresAtMs) return;
-  const { bytes, start, end } = collection.head.content();
+  const { bytes, start, end } = hash.collection.head.content();
   call.next
     .value(bytes, start, end, expiresAtMs)
     .typed(HASH)

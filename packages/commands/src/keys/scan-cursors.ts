@@ -68,6 +68,11 @@ export class ScanCursors {
     return { position, behind: place.key };
   }
 
+  /** Whether the cursor refers to a resume point that is no longer stored, so that its page would repeat keys. */
+  isForgotten(db: number, cursor: number): boolean {
+    return cursor % TOKEN_RANGE !== 0 && this.start(db, cursor)?.behind === undefined;
+  }
+
   /** Returns the SCAN cursor that resumes at the first key of a ring position (key hash). */
   atPosition(position: number): number {
     return position * TOKEN_RANGE;

@@ -26,6 +26,8 @@ export const MAX_COUNT = 10_000;
 /** A page ends after this many bytes of keys. */
 const MAX_BYTES: number = 1024 * 1024;
 
+const FORGOTTEN_CURSOR = 'ERR the scan cursor has expired, probably because the node restarted: start again';
+
 export const scan: Row = {
   name: 'scan',
   flags: ['readonly'],
@@ -33,27 +35,35 @@ export const scan: Row = {
   since: '2.8.0',
   summary: 'Returns a page of the keys in the database, and the cursor for the next page.',
   syntax: 'cursor:integer [MATCH pattern:pattern] [COUNT count:integer] [TYPE type]',
-  ...deferred(async (call) => {
-    const asked = parse(call);
-    if (typeof asked === 'string') return answerError(asked);
-    // SCAN never returns a cursor above 2^53. Treat such a cursor as the end of the scan.
-    if (!Number.isSafeInteger(asked.cursor)) return page(0, []);
-    const { db, ringHost } = call;
-    const { readLevel } = call.session;
-    if (ringHost === undefined) return localPage(call, asked);
-    const scanned = await ringHost.ring.scan(
-      db,
-      asked.cursor,
-      asked.count,
-      readLevel,
-      ringHost.scanScope?.of(db),
-      asked.type,
-    );
-    if (scanned.outcome === 'rejected') return failure(scanned);
-    const keys = scanned.keys.filter((key) => isWanted(asked, key, 0, key.length));
-    return page(scanned.cursor, keys);
-  }),
+  ...deferred((call) => scanPage(call, false)),
 };
+
+export const torcScan: Row = {
+  ...scan,
+  name: 'torc.scan',
+  tips: ['nondeterministic_output'],
+  since: '0.2.0',
+  summary: 'Like SCAN, but covers the whole ring even with `--key-scope node`, and fails rather than repeat a key.',
+  ...deferred((call) => scanPage(call, true)),
+};
+
+/** An exact scan covers the whole ring, and returns no key twice. */
+async function scanPage(call: Call, isExact: boolean): Promise<Render> {
+  const asked = parse(call);
+  if (typeof asked === 'string') return answerError(asked);
+  // SCAN never returns a cursor above 2^53. Treat such a cursor as the end of the scan.
+  if (!Number.isSafeInteger(asked.cursor)) return page(0, []);
+  const { db, ringHost } = call;
+  if (ringHost === undefined) {
+    const wouldRepeat = isExact && call.server.scanCursors.isForgotten(db, asked.cursor);
+    return wouldRepeat ? answerError(FORGOTTEN_CURSOR) : localPage(call, asked);
+  }
+  const scope = isExact ? undefined : ringHost.scanScope?.of(db);
+  const scanned = await ringHost.ring.scan(db, asked.cursor, asked.count, call.session.readLevel, scope, asked.type);
+  if (scanned.outcome === 'rejected') return failure(scanned);
+  const keys = scanned.keys.filter((key) => isWanted(asked, key, 0, key.length));
+  return page(scanned.cursor, keys);
+}
 
 function page(cursor: number, keys: Uint8Array[]): Render {
   return (reply) => reply.value([String(cursor), keys]);

@@ -29,6 +29,7 @@ const EVENTS = {
   persist: 'g',
   rename_from: 'g',
   rename_to: 'g',
+  restore: 'g',
   append: '$',
   incrby: '$',
   incrbyfloat: '$',

@@ -19,6 +19,7 @@ export const ERROR_CODES: readonly string[] = [
   'UNKNOWN',
   'UNBLOCKED',
   'WRONGTYPE',
+  'BUSYKEY',
   'LOADING',
   'MOVED',
   'TAKEN',

@@ -66,6 +66,8 @@ const SPANS_MS = SPANS.map((span) => (/^[1-9]\d{3,6}$/.test(span) ? `${span}000`
 const OFFSETS = ['0', '1', '7', '8', '9', '30', '100', '1000', '-1', '#0', '#1', '#3', '4294967296', 'x', '', '-100'];
 const ENCODINGS = ['u8', 'i8', 'u1', 'i1', 'i64', 'u63', 'u64', 'i65', 'i0', 'u16', 'i5', 'x8', 'u', 'I8', 'u08'];
 const BITS = ['0', '1', '2', '-1', 'x'];
+/** The DUMP payload of the string `hello`. */
+const PAYLOAD = Buffer.from('000568656c6c6f0a006372df766534200a', 'hex').toString('latin1');
 
 /** Matches SET's comparisons in its syntax. Redis 7.0 lacks them, so `conditions.long.test.ts` compares them. */
 const COMPARISONS = / \| IFD?(EQ|NE) [a-z-]+/g;
@@ -111,6 +113,9 @@ function plainValue({ name, type }: SyntaxArgument, row: Command, random: Seeded
   if (type === 'pattern') return random.pick(PATTERNS);
   if (name === 'encoding') return random.pick(ENCODINGS);
   if (name === 'offset') return random.pick(OFFSETS);
+  if (name === 'serialized-value') return random.chance(80) ? PAYLOAD : PAYLOAD.replace('hello', 'jello');
+  if (row.name === 'restore' && name === 'ttl') return random.pick(['0', '0', '0', '-1', 'x']);
+  if (row.name === 'torc.dump' && name === 'cursor') return '0';
   if (name === 'bit') return random.pick(BITS);
   if (name === 'db' || name === 'destination-db' || name === 'index') {
     return random.pick(['0', '0', '0', '1', '1', '16', '-1', 'x', '9999999999999999999']);

@@ -66,6 +66,7 @@ export const RULES: ReadonlyMap<string, Rule> = new Map([
     },
   ],
   ['object|idletime', sameShape('Torc does not track reads, and returns the time since the last write')],
+  ['dump', sameKind('Redis compresses strings and encodes integers, and Torc does not; each restores both forms')],
   ['memory|usage', sameShape('the storage formats differ')],
   ['time', sameShape('the result depends on the time of the call')],
   ['client|id', sameShape('connection ids are specific to each server')],
@@ -142,6 +143,8 @@ function withoutOwn({ parts, ...rest }: ReplyTree): string {
 
 /** Commands that Redis 7.0 lacks, or whose replies deliberately differ from those of a standalone Redis. */
 export const ONLY_TORC: ReadonlyMap<string, string> = new Map([
+  ['torc.dump', 'specific to Torc'],
+  ['torc.scan', 'specific to Torc'],
   ['torc.explain', 'specific to Torc'],
   ['torc.get', 'specific to Torc'],
   ['torc.join', 'specific to Torc'],

@@ -116,7 +116,7 @@ describe('ioredis', () => {
 
   test('what is not supported is refused with an error that names it', { skip: torcOnly }, async () => {
     const redis = await client();
-    await assert.rejects(redis.dump('io:key'), /dump/i);
+    await assert.rejects(redis.call('BGREWRITEAOF'), /bgrewriteaof/i);
     assert.equal(await redis.ping(), 'PONG');
   });
 });

@@ -16,7 +16,7 @@ describe('a node with users', { skip: torcOnly }, () => {
   let node: TorcProcess;
   let admin: RawClient;
   before(async () => {
-    const acl = files.write('users.acl', 'user app on >app-secret ~app:* +@all -@admin +dump\n');
+    const acl = files.write('users.acl', 'user app on >app-secret ~app:* +@all -@admin +migrate\n');
     node = await TorcProcess.start('--requirepass-file', files.write('password', 'admin-secret\n'), '--aclfile', acl);
     admin = await loggedIn(node.port, 'admin-secret');
   });
@@ -119,7 +119,7 @@ describe('a node with users', { skip: torcOnly }, () => {
     const files = [...commandLine, join(node.folder, 'users')].map((path) => readFileSync(path, 'latin1'));
     assert.doesNotMatch([...replies, node.output, ...files].join('\n'), /-secret/);
     await node.says(/"event":"access-denied","user":"default","client":"127[^"]*","reason":"auth"/);
-    await node.says(/"event":"rules-without-effect","user":"app","rules":"\+dump"/);
+    await node.says(/"event":"rules-without-effect","user":"app","rules":"\+migrate"/);
   });
 
   test('a change that lets anybody in is a warning in the log', async () => {

@@ -39,7 +39,7 @@ const COLLECTION_ANSWERS = 6;
 const RESTS_ON_NOTHING: ReadonlySet<string> = new Set('watch torc.explain object|freq'.split(' '));
 
 /** Errors that reveal stored data, and so must wait like any other reply. */
-const DATA_ERROR = /^-(WRONGTYPE|NOGROUP|BUSYGROUP|ERR no such key|ERR index out of range)/;
+const DATA_ERROR = /^-(WRONGTYPE|NOGROUP|BUSYGROUP|BUSYKEY|ERR no such key|ERR index out of range)/;
 
 /** Some elements that generated commands name, and enough long ones to need pages. */
 const ELEMENTS = Array.from({ length: 24 }, (_, at) => (at < 12 ? `e${at}` : String(at).padEnd(400, 'x')));

@@ -14,8 +14,8 @@ describe('an unknown command', () => {
   });
 
   test('that clients often try has an advice behind that, in any case', () => {
-    const answer = told('Dump', 'l', 'x');
-    assert.match(answer, /^ERR unknown command 'Dump', with args beginning with: 'l' 'x'; to copy a key/);
+    const answer = told('Migrate', 'l', 'x');
+    assert.match(answer, /^ERR unknown command 'Migrate', with args beginning with: 'l' 'x'; to copy a key/);
     assert.match(told('SYNC'), /^ERR unknown command 'SYNC', with args beginning with:; Torc does not use/);
   });
 

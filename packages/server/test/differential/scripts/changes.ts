@@ -68,6 +68,7 @@ const COMMANDS: readonly (readonly string[])[] = [
   'COPY k other REPLACE',
   'COPY none k REPLACE',
   'MOVE k 1',
+  'DUMP k',
 ].map((line) => line.split(' '));
 
 /**

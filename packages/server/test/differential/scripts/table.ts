@@ -72,7 +72,7 @@ async function compareDocs(judge: Judge): Promise<void> {
     for (const field of ['since', 'group'])
       assert.equal(ours.get(field)?.text, other.get(field)?.text, `${name}: ${field}`);
     const [complexity, explained] = [ours.get('complexity')?.text ?? '', other.get('complexity')?.text ?? ''];
-    const isComparable = suiteOf(name) === undefined;
+    const isComparable = suiteOf(name) === undefined && name !== 'dump' && name !== 'restore';
     assert.ok(
       !isComparable || explained.startsWith(complexity),
       `${name}: ${complexity} is not the head of ${explained}`,

@@ -1,0 +1,163 @@
+/**
+ * Builds the collection in argument 1 from the events of a DUMP payload. The reader has checked the encoding; the
+ * builders reject duplicates, empty collections and elements that exceed the node's limits.
+ */
+import type { Collection } from '@torc/collections/collection';
+import { Span } from '@torc/collections/pages/span';
+import type { Shape } from '@torc/collections/shape';
+import { Hash, HASH_SHAPE } from '@torc/collections/types/hash';
+import { LIST_SHAPE, pushElement } from '@torc/collections/types/list';
+import { MemberSet, SET_SHAPE } from '@torc/collections/types/set';
+import { SORTED_SET_SHAPE, SortedSet } from '@torc/collections/types/sorted-set';
+import { Stream, STREAM_SHAPE } from '@torc/collections/types/stream';
+import { encodeEntry, entryBytes } from '@torc/collections/types/stream-entry';
+import { type Consumer, StreamGroup } from '@torc/collections/types/stream-group';
+import { longOf, StreamId } from '@torc/collections/types/stream-id';
+import type { CollectionType, ContentEvent, EntryId } from '@torc/rdb/events';
+import { argsFrom } from '../args.ts';
+import type { Call } from '../call.ts';
+import { newCollection } from '../collection-access.ts';
+import { STEP_ENTRIES } from '../elements/visible-entries.ts';
+import { CommandAborted } from '../errors.ts';
+import { MAX_EXPIRY_MS } from '../hashes/field-options.ts';
+import { storeLifetime } from '../hashes/hash-access.ts';
+import type { Steps } from '../slicing/sliced.ts';
+
+export const BAD_FORMAT = 'ERR Bad data format';
+
+export interface Builder {
+  add(event: ContentEvent): Steps;
+  /** Returns whether the key was written. */
+  finish(): boolean;
+}
+
+export function builderOf(call: Call, type: CollectionType, expiresAtMs: number): Builder {
+  const create = (shape: Shape): Collection => newCollection(call, 1, { ...shape, expiresAtMs });
+  switch (type) {
+    case 'list': {
+      const list = create(LIST_SHAPE);
+      return elementBuilder(list, (element) => pushElement(list, 'right', checked(call, element)));
+    }
+    case 'set': {
+      const set = new MemberSet(create(SET_SHAPE));
+      return elementBuilder(set.collection, (member) => requireValid(set.add(checked(call, member))));
+    }
+    case 'zset':
+      return sortedSetBuilder(call, new SortedSet(create(SORTED_SET_SHAPE)));
+    case 'hash':
+      return hashBuilder(call, new Hash(create(HASH_SHAPE), call.node.wallMs(), expiresAtMs));
+    case 'stream':
+      return new StreamBuilder(call, new Stream(create(STREAM_SHAPE)));
+  }
+}
+
+function elementBuilder(collection: Collection, add: (element: Uint8Array) => void): Builder {
+  return {
+    add: (event) => each(event.kind === 'elements' ? event.elements : [], add),
+    finish: () => requireValid(collection.tree(0).count > 0),
+  };
+}
+
+function sortedSetBuilder(call: Call, set: SortedSet): Builder {
+  return {
+    add: (event) =>
+      each(event.kind === 'scores' ? event.members : [], ({ member, score }) => {
+        const span = checked(call, member);
+        requireValid(set.score(span) === undefined);
+        set.put(span, score);
+      }),
+    finish: () => requireValid(set.count > 0),
+  };
+}
+
+function hashBuilder(call: Call, hash: Hash): Builder {
+  let hasFields = false;
+  return {
+    add: (event) =>
+      each(event.kind === 'fields' ? event.fields : [], ({ field, value, expiresAtMs }) => {
+        hasFields = true;
+        if (expiresAtMs !== undefined && expiresAtMs <= hash.nowMs) return;
+        const span = checked(call, field);
+        requireValid(hash.set(span, checked(call, value)));
+        // Valkey allows later times than Redis and Torc, whose limit is in the year 4199.
+        if (expiresAtMs !== undefined) hash.setExpiry(span, Math.min(expiresAtMs, MAX_EXPIRY_MS));
+      }),
+    finish() {
+      requireValid(hasFields);
+      if (hash.map.count === 0) return false;
+      storeLifetime(call, hash);
+      return true;
+    },
+  };
+}
+
+class StreamBuilder implements Builder {
+  readonly #call: Call;
+  readonly #stream: Stream;
+  #group: StreamGroup | undefined;
+  #consumer: Consumer | undefined;
+
+  constructor(call: Call, stream: Stream) {
+    this.#call = call;
+    this.#stream = stream;
+  }
+
+  *add(event: ContentEvent): Steps {
+    const call = this.#call;
+    const stream = this.#stream;
+    // The reader emits a group before its consumers, and a consumer before its pending entries.
+    const group = this.#group as StreamGroup;
+    if (event.kind === 'entries') {
+      yield* each(event.entries, ({ id, strings }) => {
+        for (const string of strings) checked(call, string);
+        const joined = argsFrom(strings);
+        stream.append(idOf(id), encodeEntry(joined, 0, entryBytes(joined, 0)));
+      });
+    } else if (event.kind === 'stream-state') {
+      stream.setLast(idOf(event.lastId), longOf(BigInt.asUintN(63, event.entriesAdded)));
+      stream.setMaxDeleted(idOf(event.maxDeletedId));
+    } else if (event.kind === 'group') {
+      const name = checked(call, event.name);
+      requireValid(StreamGroup.find(stream, name) === undefined);
+      this.#group = StreamGroup.create(stream, name);
+      this.#group.lastDeliveredId = idOf(event.lastDeliveredId);
+      if (event.entriesRead !== undefined) this.#group.entriesRead = longOf(BigInt.asUintN(63, event.entriesRead));
+      this.#group.save();
+    } else if (event.kind === 'consumer') {
+      const name = checked(call, event.name);
+      this.#consumer = group.consumer(name) ?? group.addConsumer(name, event.seenAtMs);
+    } else if (event.kind === 'pending') {
+      const owner = (this.#consumer as Consumer).number;
+      yield* each(event.entries, ({ id, deliveredAtMs, deliveries }) => {
+        group.setPending({ id: idOf(id), owner, deliveredAtMs, deliveries: longOf(BigInt.asUintN(63, deliveries)) });
+      });
+    }
+    yield;
+  }
+
+  finish(): boolean {
+    return true;
+  }
+}
+
+function* each<Item>(items: readonly Item[], add: (item: Item) => void): Steps {
+  for (const [index, item] of items.entries()) {
+    add(item);
+    if (index % STEP_ENTRIES === STEP_ENTRIES - 1 || index === items.length - 1) yield;
+  }
+}
+
+/** Throws a `Refusal` if the bytes are too long to be stored. */
+function checked(call: Call, bytes: Uint8Array): Span {
+  if (bytes.length > call.node.limits.valueBytes) call.keyspace.requireSizes(0, bytes.length);
+  return Span.of(bytes);
+}
+
+function requireValid(condition: boolean): true {
+  if (!condition) throw new CommandAborted(BAD_FORMAT);
+  return true;
+}
+
+function idOf({ ms, sequence }: EntryId): StreamId {
+  return new StreamId(longOf(ms), longOf(sequence));
+}

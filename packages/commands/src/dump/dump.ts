@@ -1,0 +1,111 @@
+/** DUMP, which returns a value in Redis's serialization, and TORC.DUMP, which returns the same bytes in parts. */
+import { COLLECTIONS } from '@torc/base/ports/transport';
+import { HASH } from '@torc/base/record/value-type';
+import type { Collection } from '@torc/collections/collection';
+import { Hash } from '@torc/collections/types/hash';
+import { sealPayload, TRAILER_BYTES } from '@torc/rdb/payload';
+import { RdbOutput } from '@torc/rdb/write/rdb-output';
+import { argText, hasWord, SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { openAnyCollection } from '../collection-access.ts';
+import { countLookup } from '../key-access.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
+import type { Row } from '../table/row.ts';
+import { keyExpiryOf } from '../values/key-expiry.ts';
+import { recordHere } from '../versions/records.ts';
+import { writeItems } from './sections.ts';
+import { ENTRIES_PER_NODE } from './stream-sections.ts';
+import { collectionSections, type DumpOptions, stringSections } from './value-sections.ts';
+
+/** The limit of one argument, so that RESTORE accepts every payload. */
+const MAX_PAYLOAD_BYTES: number = 17 * 1024 * 1024;
+
+/** The first part has at most this size. A later one ends with the element that takes it past it. */
+const PART_BYTES: number = 256 * 1024;
+
+/** 0, or the number of the next item and the version of the value. */
+const CURSOR = /^(?:0|([1-9]\d{0,14})-(.+))$/;
+
+const dump: Row = {
+  name: 'dump',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'] }],
+  tips: ['nondeterministic_output'],
+  since: '2.6.0',
+  summary: "Returns a key's value in the serialization of Redis, for RESTORE.",
+  complexity: 'O(N)',
+  syntax: 'key',
+  opensCollections: true,
+  needsFeature: COLLECTIONS,
+  ...sliced(function* (call) {
+    const { reply, view } = call;
+    const options = { nowMs: call.node.wallMs(), keepsFieldExpiries: true, entriesPerNode: ENTRIES_PER_NODE };
+    const collection = openAnyCollection(call, 1);
+    const { live } = view;
+    countLookup(call, 1, live);
+    if (!live) return reply.null();
+    const out = new RdbOutput();
+    const next = yield* serialize(call, collection, options, out, 0, MAX_PAYLOAD_BYTES - TRAILER_BYTES);
+    if (next !== undefined) return reply.error(`ERR the payload exceeds ${MAX_PAYLOAD_BYTES} bytes: use torc export`);
+    const payload = sealPayload(out);
+    reply.bulk(payload, 0, payload.length);
+  }),
+};
+
+const torcDump: Row = {
+  ...dump,
+  name: 'torc.dump',
+  since: '0.2.0',
+  summary:
+    'Returns a part of the DUMP payload without its trailer, for `torc export`: the next cursor, the bytes, the expiry time, the number of siblings, and the number of fields that expire. The first and last cursor is 0. The reply is nil if the key is missing, or has changed since the first part.',
+  syntax: 'key cursor [FIELDEXPIRIES] [SMALLNODES]',
+  ...sliced(function* (call) {
+    const { args, db, node, reply, view } = call;
+    const cursor = CURSOR.exec(argText(args, 2));
+    if (cursor === null) return reply.error('ERR invalid cursor');
+    const keepsFieldExpiries = hasWord(args, 3, 'fieldexpiries');
+    const hasSmallNodes = hasWord(args, 3, 'smallnodes');
+    if (args.count !== 3 + Number(keepsFieldExpiries) + Number(hasSmallNodes)) return reply.error(SYNTAX_ERROR);
+    const options = { nowMs: node.wallMs(), keepsFieldExpiries, entriesPerNode: hasSmallNodes ? 1 : ENTRIES_PER_NODE };
+
+    const siblings = node.live(db, recordHere(call));
+    const collection = openAnyCollection(call, 1);
+    if (!view.live) return reply.null();
+    const expiresAtMs = keyExpiryOf(view);
+    const hash = collection !== undefined && view.type === HASH ? new Hash(collection, options.nowMs) : undefined;
+    const expiringCount = hash?.expiringCount() ?? 0;
+    // Fields expire, and are then collected, without a write by a client.
+    const version = [siblings[0]?.dot.stamp, hash?.map.count, expiringCount].join('-');
+    const [, first = '0', expectedVersion = version] = cursor;
+    if (expectedVersion !== version) return reply.null();
+
+    const out = new RdbOutput();
+    const next = yield* serialize(call, collection, options, out, Number(first), PART_BYTES);
+    reply.array(5);
+    reply.text(next === undefined ? '0' : `${next}-${version}`);
+    reply.bulk(out.bytes, 0, out.end);
+    for (const number of [expiresAtMs, siblings.length, expiringCount]) reply.integer(number);
+  }),
+};
+
+/** Serializes the value that was just read into `call.view`. For the last two parameters, see `writeItems`. */
+function* serialize(
+  { view }: Call,
+  collection: Collection | undefined,
+  options: DumpOptions,
+  out: RdbOutput,
+  first: number,
+  sizeBytes: number,
+): Steps<number | undefined> {
+  if (collection !== undefined) {
+    return yield* writeItems(collectionSections(collection, view.type, options), out, first, sizeBytes);
+  }
+  // The string is not copied, and would be invalid after a yield.
+  const steps = writeItems(stringSections(view.bytes.subarray(view.valueStart, view.valueEnd)), out, first, sizeBytes);
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+export const DUMP_ROWS: readonly Row[] = [dump, torcDump];

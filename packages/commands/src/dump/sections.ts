@@ -1,0 +1,73 @@
+/**
+ * A serialized value is a sequence of sections, each with a known number of items. Serializing can therefore start at
+ * any item, which lets TORC.DUMP return a value of any size in parts without keeping state.
+ */
+import type { Cursor } from '@torc/collections/tree/cursor';
+import type { RdbOutput } from '@torc/rdb/write/rdb-output';
+import { STEP_ENTRIES } from '../elements/visible-entries.ts';
+import type { Steps } from '../slicing/sliced.ts';
+
+export interface Section {
+  readonly count: number;
+  /** Returns a function that writes the item `first`, and the following item at each further call. */
+  from(first: number): (out: RdbOutput) => void;
+}
+
+export type Sections = Generator<Section, void, void>;
+
+export function single(write: (out: RdbOutput) => void): Section {
+  return { count: 1, from: () => write };
+}
+
+/** A section with an item for each of `count` consecutive ranks. `write` is called with the cursor at the item. */
+export function ranked(cursor: Cursor, firstRank: number, count: number, write: (out: RdbOutput) => void): Section {
+  return {
+    count,
+    from(first) {
+      let isPlaced = false;
+      return (out) => {
+        if (isPlaced) cursor.next();
+        else cursor.seekRank(firstRank + first);
+        isPlaced = true;
+        write(out);
+      };
+    },
+  };
+}
+
+/** The work after which the serializer yields, if it has not yet written `STEP_ENTRIES` items. */
+const STEP_BYTES: number = 64 * 1024;
+
+/**
+ * Writes the items from number `first` on, until `out` has more than `sizeBytes`. Returns the number of the next item,
+ * or `undefined` if there is none.
+ *
+ * If `first` is 0, the item that exceeds the size is taken back. An export reads the first parts of many keys at once,
+ * so their size must not depend on that of an element. Item 0 is a header, which always fits.
+ */
+export function* writeItems(
+  sections: Iterable<Section>,
+  out: RdbOutput,
+  first: number,
+  sizeBytes: number,
+): Steps<number | undefined> {
+  let sectionStart = 0;
+  let steps = 0;
+  for (const section of sections) {
+    const { count } = section;
+    let index = Math.max(0, first - sectionStart);
+    for (const write = section.from(index); index < count; index += 1) {
+      if (out.end > sizeBytes) return sectionStart + index;
+      const startBytes = out.end;
+      write(out);
+      if (first === 0 && out.end > sizeBytes) {
+        out.end = startBytes;
+        return sectionStart + index;
+      }
+      if (++steps % STEP_ENTRIES === 0 || out.end - startBytes > STEP_BYTES) yield;
+    }
+    sectionStart += count;
+    if (++steps % STEP_ENTRIES === 0) yield;
+  }
+  return undefined;
+}

@@ -1,0 +1,85 @@
+/** Serializes values in the RDB encodings that list their elements one by one. Redis packs small ones as it loads. */
+import { HASH, LIST, SET, SORTED_SET } from '@torc/base/record/value-type';
+import type { Collection } from '@torc/collections/collection';
+import { earliestFieldExpiry, Hash } from '@torc/collections/types/hash';
+import { ELEMENTS } from '@torc/collections/types/list';
+import { MemberSet } from '@torc/collections/types/set';
+import { SortedSet } from '@torc/collections/types/sorted-set';
+import { Stream } from '@torc/collections/types/stream';
+import { TYPE } from '@torc/rdb/format';
+import { ranked, type Section, type Sections, single } from './sections.ts';
+import { streamSections } from './stream-sections.ts';
+
+export interface DumpOptions {
+  readonly nowMs: number;
+  /** Field expiries need the format of Redis 7.4. Without them, the fields become permanent. */
+  readonly keepsFieldExpiries: boolean;
+  readonly entriesPerNode: number;
+}
+
+const STRING_ITEM_BYTES: number = 64 * 1024;
+
+export function* stringSections(value: Uint8Array): Sections {
+  yield header(TYPE.string, value.length);
+  yield {
+    count: Math.ceil(value.length / STRING_ITEM_BYTES),
+    from(first) {
+      let at = first * STRING_ITEM_BYTES;
+      return (out) => out.raw(value.subarray(at, (at += STRING_ITEM_BYTES)));
+    },
+  };
+}
+
+export function collectionSections(collection: Collection, type: number, options: DumpOptions): Sections {
+  if (type === LIST) return listSections(collection);
+  if (type === SET) return setSections(new MemberSet(collection));
+  if (type === SORTED_SET) return sortedSetSections(new SortedSet(collection));
+  if (type === HASH) return hashSections(new Hash(collection, options.nowMs), options.keepsFieldExpiries);
+  return streamSections(new Stream(collection), options.entriesPerNode);
+}
+
+function* listSections(list: Collection): Sections {
+  const elements = list.tree(ELEMENTS);
+  const cursor = elements.cursor();
+  yield header(TYPE.list, elements.count);
+  yield ranked(cursor, 0, elements.count, (out) => out.string(cursor.value().view()));
+}
+
+function* setSections({ map }: MemberSet): Sections {
+  yield header(TYPE.set, map.count);
+  yield ranked(map.cursor, 0, map.count, (out) => out.string(map.field().view()));
+}
+
+function* sortedSetSections(set: SortedSet): Sections {
+  yield header(TYPE.zset, set.count);
+  yield ranked(set.cursor, 0, set.count, (out) => {
+    const { member, score } = set.current();
+    out.string(member.view());
+    out.f64(score);
+  });
+}
+
+function* hashSections(hash: Hash, keepsExpiries: boolean): Sections {
+  const { map } = hash;
+  const hasExpiries = keepsExpiries && hash.expiringCount() > 0;
+  const earliestMs = earliestFieldExpiry(hash.collection);
+  yield single((out) => {
+    out.u8(hasExpiries ? TYPE.hashWithExpiries : TYPE.hash);
+    if (hasExpiries) out.timeMs(earliestMs);
+    out.length(hash.count());
+  });
+  yield ranked(map.cursor, 0, map.count, (out) => {
+    const expiresAtMs = hash.expiryOf(map.field());
+    if (expiresAtMs !== 0 && expiresAtMs <= hash.nowMs) return;
+    if (hasExpiries) out.length(expiresAtMs === 0 ? 0 : expiresAtMs - earliestMs + 1);
+    out.string(map.field().view());
+    out.string(map.value().view());
+  });
+}
+
+function header(type: number, count: number): Section {
+  return single((out) => {
+    out.u8(type);
+    out.length(count);
+  });
+}

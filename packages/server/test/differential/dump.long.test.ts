@@ -1,0 +1,184 @@
+/** Moves every type between real servers and Torc with DUMP and RESTORE, and feeds RESTORE invalid payloads. */
+import assert from 'node:assert/strict';
+import { after, before, beforeEach, describe, test } from 'node:test';
+import { Crc64 } from '@torc/rdb/encodings/crc64';
+import { contentsOf, FAR_AHEAD_MS, run, writeEveryType, writeFieldExpiries } from '@torc/testkit/clients/every-type';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply } from '@torc/testkit/clients/reply-reader';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { newerServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { LoneNode } from '../support/lone-node.ts';
+import { Seeded } from './random.ts';
+
+const REDIS_8 = newerServer('redis-server', '8.8', 'TORC_REDIS_8');
+const SOURCES = [
+  { ...newerServer('redis-server', '6.2', 'TORC_REDIS_6'), hasFieldExpiries: false },
+  { ...REDIS_8, hasFieldExpiries: true },
+  { ...newerServer('valkey-server', '9.1', 'TORC_VALKEY_9'), hasFieldExpiries: true },
+];
+
+/** Copies the keys that match, and asserts that they are equal afterwards. */
+async function assertCopies(from: RawClient, to: RawClient, pattern = /^/): Promise<void> {
+  const contents = new Map([...(await contentsOf(from))].filter(([key]) => pattern.test(key)));
+  for (const [key, { expiresAtMs = 0 }] of contents) {
+    await run(to, 'RESTORE', key, expiresAtMs, (await run(from, 'DUMP', key)) as Buffer, 'ABSTTL');
+  }
+  assert.deepEqual(await contentsOf(to), contents);
+}
+
+/** Adds the version 12 and a valid checksum. */
+function sealed(value: string | Uint8Array): Buffer {
+  const bytes = typeof value === 'string' ? Buffer.from(value.replaceAll(' ', ''), 'hex') : value;
+  const body = Buffer.concat([bytes, Buffer.of(12, 0)]);
+  return Buffer.concat([body, new Crc64().update(body).digest()]);
+}
+
+describe('DUMP and RESTORE', { skip: torcOnly }, () => {
+  let node: LoneNode;
+  let torc: RawClient;
+  before(async () => {
+    node = await LoneNode.start();
+    torc = await RawClient.connect(node.port);
+  });
+  beforeEach(() => Promise.all([run(torc, 'SELECT', 0), run(torc, 'FLUSHALL')]));
+  after(async () => {
+    torc[Symbol.dispose]();
+    await node[Symbol.asyncDispose]();
+  });
+
+  async function errorOf(...words: readonly (string | Uint8Array)[]): Promise<string> {
+    const reply = await torc.command(...words);
+    return reply instanceof ErrorReply ? reply.message : 'no error';
+  }
+
+  test('go from redis-server 7.0 to Torc, and back', { skip: redisServerMissing }, async () => {
+    await using redis = await RedisProcess.start('--sanitize-dump-payload', 'yes');
+    using client = await RawClient.connect(redis.port);
+    await writeEveryType(client);
+    await assertCopies(client, torc);
+    await run(client, 'FLUSHALL');
+    await assertCopies(torc, client);
+  });
+
+  for (const { name, program, missing, hasFieldExpiries } of SOURCES) {
+    test(`go from ${name} to Torc`, { skip: missing }, async () => {
+      await using redis = await RedisProcess.startProgram(program);
+      using client = await RawClient.connect(redis.port);
+      await writeEveryType(client);
+      if (hasFieldExpiries) await writeFieldExpiries(client);
+      await assertCopies(client, torc);
+      if (program !== REDIS_8.program) return;
+      await run(client, 'FLUSHALL');
+      await assertCopies(torc, client, /^(hash|set|zset|list):/);
+    });
+  }
+
+  test('a large hash whose fields all expire is built in slices, and ends with its last field', async () => {
+    const fields = Array.from({ length: 5000 }, (_, at) => `field ${at}`);
+    await run(torc, 'HSETEX', 'h', 'PXAT', FAR_AHEAD_MS, 'FIELDS', 5000, ...fields.flatMap((f) => [f, f.repeat(30)]));
+    await run(torc, 'SET', 'copy', 'old');
+    await run(torc, 'RESTORE', 'copy', 0, (await run(torc, 'DUMP', 'h')) as Buffer, 'REPLACE');
+    const contents = await contentsOf(torc);
+    assert.deepEqual(contents.get('copy'), contents.get('h'));
+    for (const key of ['h', 'copy']) {
+      const [[, , recordExpiresAtMs]] = (await run(torc, 'TORC.SIBLINGS', key)) as [number[]];
+      assert.equal(recordExpiresAtMs, FAR_AHEAD_MS);
+    }
+  });
+
+  test('expired keys and fields are not restored', async () => {
+    const expiredField = '01 0161 0131';
+    await run(torc, 'MSET', 'a', 1, 'b', 2);
+    await run(torc, 'RESTORE', 'a', 1, sealed('00 0178'), 'REPLACE', 'ABSTTL');
+    await run(torc, 'RESTORE', 'b', 0, sealed(`18 e803000000000000 01 ${expiredField}`), 'REPLACE');
+    await run(torc, 'RESTORE', 'c', 1_000_000, sealed(`18 e803000000000000 02 ${expiredField} 00 0162 0132`));
+    assert.equal(await run(torc, 'EXISTS', 'a', 'b'), 0);
+    assert.deepEqual(await run(torc, 'HGETALL', 'c'), [Buffer.from('b'), Buffer.from('2')]);
+    const leftMs = (await run(torc, 'PTTL', 'c')) as number;
+    assert.ok(leftMs > 0 && leftMs <= 1_000_000);
+  });
+
+  test('a rejected payload leaves the old value, also in a transaction', async () => {
+    await run(torc, 'SET', 'k', 'old');
+    const longElement = Buffer.concat([Buffer.from('010201618000100001', 'hex'), Buffer.alloc(0x100001)]);
+    for (const [value, message] of [
+      ['02 02 0161 0161', /Bad data format/],
+      ['04 02 0161 0131 0161 0132', /Bad data format/],
+      ['05 02 0161 000000000000f03f 0161 0000000000000040', /Bad data format/],
+      ['01 00', /Bad data format/],
+      ['01 03 0161 0162', /Bad data format/],
+      ['00 0161 00', /Bad data format/],
+      ['07 8145e25238df912c03 00', /has a value of the module type ReJSON-RL, which Torc cannot store/],
+      [longElement, /too long/],
+    ] as const) {
+      const words = ['RESTORE', 'k', '0', sealed(value), 'REPLACE'];
+      assert.match(await errorOf(...words), message);
+      await run(torc, 'MULTI');
+      await run(torc, ...words);
+      assert.match(((await run(torc, 'EXEC')) as ErrorReply[])[0]?.message ?? '', message);
+      assert.deepEqual(await run(torc, 'GET', 'k'), Buffer.from('old'));
+    }
+  });
+
+  test('a damaged payload with a valid checksum is rejected, or gives a key that can be dumped again', async () => {
+    const random = new Seeded(37);
+    for (const line of [
+      'XADD s 1-1 a 1',
+      'XADD s 2-1 b 2',
+      'XGROUP CREATE s g 0',
+      'XREADGROUP GROUP g c STREAMS s >',
+      `HSETEX h PXAT ${FAR_AHEAD_MS} FIELDS 2 a 1 b 2`,
+      'ZADD z 1 a 2 b',
+    ]) {
+      await run(torc, ...line.split(' '));
+    }
+    const payloads = (await Promise.all(['s', 's', 'h', 'z'].map((key) => run(torc, 'DUMP', key)))) as Buffer[];
+    const outcomes = await Promise.all(
+      Array.from({ length: 2000 }, async (_, at) => {
+        const value = Buffer.from(random.pick(payloads).subarray(0, -10));
+        value[random.int(value.length)] = random.int(256);
+        const error = await errorOf('RESTORE', `damaged ${at}`, '0', sealed(value));
+        const payload = await run(torc, 'DUMP', `damaged ${at}`);
+        if (payload !== null) await run(torc, 'RESTORE', `again ${at}`, 0, payload as Buffer);
+        assert.ok(error === 'no error' || payload === null);
+        return error;
+      }),
+    );
+    assert.deepEqual(new Set(outcomes), new Set(['no error', 'ERR Bad data format']));
+  });
+
+  test('TORC.SCAN rejects a cursor with which SCAN would repeat keys', async () => {
+    await run(torc, 'SELECT', 1);
+    await run(torc, 'MSET', ...Array.from({ length: 500 }, (_, at) => [`{tag}${at}`, 'v']).flat());
+    const page = async (name: string, cursor: number, count: number): Promise<[number, number]> => {
+      const [next, keys] = (await run(torc, name, cursor, 'COUNT', count)) as [Buffer, Buffer[]];
+      return [Number(next), keys.length];
+    };
+    const [cursor, firstCount] = await page('TORC.SCAN', 0, 300);
+    assert.ok(firstCount > 0 && firstCount < 500);
+    assert.deepEqual(await page('TORC.SCAN', cursor, 1000), [0, 500 - firstCount]);
+    assert.deepEqual(await page('SCAN', cursor + 1000, 1000), [0, 500]);
+    assert.match(await errorOf('TORC.SCAN', String(cursor + 1000)), /cursor has expired/);
+  });
+
+  test('TORC.DUMP returns the payload in parts, until the key changes', async () => {
+    await writeEveryType(torc);
+    await run(torc, 'XADD', 'stream:large', '*', 'long', 'x'.repeat(300_000));
+    for (const key of ['stream:large', 'list:large', 'hash:large', 'string:47']) {
+      const parts: Buffer[] = [];
+      for (let cursor = '0'; parts.length === 0 || cursor !== '0'; ) {
+        const [next, bytes] = (await run(torc, 'TORC.DUMP', key, cursor)) as [Buffer, Buffer];
+        parts.push(bytes);
+        cursor = String(next);
+      }
+      assert.deepEqual(Buffer.concat(parts), ((await run(torc, 'DUMP', key)) as Buffer).subarray(0, -10));
+    }
+    await run(torc, 'RPUSH', 'long', 'a', 'x'.repeat(300_000));
+    assert.equal(((await run(torc, 'TORC.DUMP', 'long', 0)) as Buffer[])[1]?.toString('hex'), '01020161');
+    const [cursor] = (await run(torc, 'TORC.DUMP', 'stream:large', 0)) as [Buffer];
+    assert.notEqual(await run(torc, 'TORC.DUMP', 'stream:large', cursor), null);
+    await run(torc, 'XACK', 'stream:large', 'workers', '71000-1');
+    assert.equal(await run(torc, 'TORC.DUMP', 'stream:large', cursor), null);
+    assert.equal(await errorOf('TORC.DUMP', 'k', 'x'), 'ERR invalid cursor');
+  });
+});
