@@ -22,6 +22,10 @@ export const EXIT_CODES: readonly ExitRow[] = [
   { commands: ['put'], means: ['the value was stored', 'the write failed, or its outcome is unknown', NOT_ASKED] },
   { commands: ['del'], means: ['all keys were deleted', 'a key did not exist, or a delete failed', NOT_ASKED] },
   { commands: ['scan'], means: ['at least one key matched', 'no key matched, or the scan failed', NOT_ASKED] },
+  {
+    commands: ['export'],
+    means: ['the file has everything', 'the file lacks the data that was named, or was not written', NOT_ASKED],
+  },
   { commands: ['info'], means: ['success', 'unknown section', NOT_ASKED] },
   {
     commands: ['autoscale'],

@@ -17,6 +17,7 @@ interface Entry {
 const NODES = 'Nodes:';
 const MEMBERS = 'Members:';
 const KEYS = 'Keys:';
+const DATA = 'Backup and migration:';
 const DIRECTORIES = 'Directories of stopped nodes:';
 const TOOLS = 'Tools:';
 
@@ -53,6 +54,7 @@ const ENTRIES: readonly Entry[] = [
   { name: 'del', group: KEYS, load: async () => (await import('./commands/del.ts')).delCommand() },
   { name: 'scan', group: KEYS, load: async () => (await import('./commands/scan.ts')).scanCommand() },
   { name: 'explain', group: KEYS, load: async () => (await import('./commands/explain.ts')).explainCommand() },
+  { name: 'export', group: DATA, load: async () => (await import('./commands/export.ts')).exportCommand() },
   { name: 'inspect', group: DIRECTORIES, load: async () => (await import('./commands/inspect.ts')).inspectCommand() },
   { name: 'fsck', group: DIRECTORIES, load: async () => (await import('./commands/fsck.ts')).fsckCommand() },
   { name: 'bench', group: TOOLS, load: async () => (await import('./commands/bench.ts')).benchCommand() },

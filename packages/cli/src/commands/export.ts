@@ -1,0 +1,158 @@
+/** `torc export`: writes the keys of a node or ring to an RDB file, or as JSON Lines. */
+import process from 'node:process';
+import { parseDatabaseList } from '@torc/server/join/database-list';
+import { AskError } from '@torc/server/net/ask-server';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { ask } from '../ask-node.ts';
+import { ExportFile } from '../export/export-file.ts';
+import { type ExportFormat, jsonLinesFormat, rdbFormat } from '../export/export-format.ts';
+import { ExportSource } from '../export/export-source.ts';
+import { Exporter, type Loss, type LossKind } from '../export/exporter.ts';
+import { databases } from '../flags/database-list.ts';
+import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { type JsonBytes, jsonBytes, quoted } from '../keys/shown-bytes.ts';
+import { connectTo, FAILED, reportErrors } from '../keys/with-store.ts';
+import { printJson } from '../print-json.ts';
+import { countText, sizeText } from '../table.ts';
+import { teach } from '../teach.ts';
+import { showProgress } from '../work-progress.ts';
+
+const FORMATS = { rdb: rdbFormat, jsonl: jsonLinesFormat } as const;
+
+interface ExportFlags extends NodeFlags {
+  readonly format?: keyof typeof FORMATS;
+  readonly databases: string;
+  readonly overwrite: boolean;
+}
+
+interface Report {
+  keys: number;
+  libraries: number;
+  bytes: number;
+  readonly lossCounts: Partial<Record<LossKind, number>>;
+  /** The first `MAX_REPORTED_LOSSES`. Standard error has all of them. */
+  readonly losses: { kind: LossKind; db: number | null; key: JsonBytes | null; detail: string }[];
+}
+
+const MAX_REPORTED_LOSSES = 1000;
+const REQUEST_TIMEOUT_MS = 30_000;
+
+export function exportCommand(): Command {
+  const command = new Command('export')
+    .summary('write all keys to a file for Redis, or as JSON Lines')
+    .description(
+      'Write keys, their expiries and the function libraries to an RDB file that Redis 7.0 and later and Valkey load, or as JSON Lines.',
+    )
+    .argument('<file>', 'the file to create')
+    .addOption(
+      new Option('--format <format>', 'defaults to the extension of the file: .rdb or .jsonl').choices(
+        Object.keys(FORMATS),
+      ),
+    )
+    .option('--databases <list>', 'the databases to export, such as 0,3-5', databases, '0-15')
+    .option('--overwrite', 'replace the file if it exists', false)
+    .option('--json', 'print the summary as JSON', false);
+  addNodeOptions(command);
+  teach(command, {
+    examples: [
+      ['torc export for-redis.rdb', 'start redis-server on it with --dbfilename'],
+      ['torc export keys.jsonl --databases 0', ''],
+    ],
+    notes: [
+      'Each key is read as it was at one moment, but different keys at different moments. Stop the writers if keys must agree with each other.',
+      'Data that is left out is named on standard error: siblings, field expiries in an RDB file, and large keys that keep changing.',
+    ],
+  });
+  return command.action((path: string, flags: ExportFlags) => reportErrors(() => run(path, flags)));
+}
+
+async function run(path: string, flags: ExportFlags): Promise<number> {
+  const format = FORMATS[flags.format ?? formatOf(path)]();
+  const file = await ExportFile.create(path, flags.overwrite);
+  try {
+    const report = await write(file, format, flags);
+    if (flags.json) printJson({ file: path, ...report });
+    else process.stdout.write(summaryText(path, report));
+    return report.losses.length === 0 ? 0 : FAILED;
+  } catch (error) {
+    if (!(error instanceof Error && 'syscall' in error)) throw error;
+    process.stderr.write(`torc: cannot write ${path}: ${error.message}\n`);
+    return FAILED;
+  } finally {
+    await file.close();
+  }
+}
+
+function formatOf(path: string): keyof typeof FORMATS {
+  if (/\.rdb$/i.test(path)) return 'rdb';
+  if (/\.(?:jsonl|ndjson)$/i.test(path)) return 'jsonl';
+  throw new InvalidArgumentError(`${path} ends neither in .rdb nor in .jsonl: add --format rdb or --format jsonl`);
+}
+
+async function write(file: ExportFile, format: ExportFormat, flags: ExportFlags): Promise<Report> {
+  const dbs = parseDatabaseList(flags.databases);
+  const expectedKeys = await estimateKeys(flags, dbs);
+  const report: Report = { keys: 0, libraries: 0, bytes: 0, lossCounts: {}, losses: [] };
+  const exporter = new Exporter(file, format, (loss) => progress.note(addLoss(report, loss)));
+  const progress = showProgress('exporting', () => {
+    const { keyCount } = exporter;
+    const totalBytes = keyCount > 0 && expectedKeys > keyCount ? (file.sizeBytes * expectedKeys) / keyCount : undefined;
+    return { doneBytes: file.sizeBytes, totalBytes, detail: countText(keyCount, 'key') };
+  });
+  try {
+    await file.append(format.start());
+    await withSource(flags, dbs[0] ?? 0, (source) => exporter.copyLibraries(source));
+    for (const db of dbs) await withSource(flags, db, (source) => exporter.copyKeys(source));
+    await file.append(format.end());
+    await file.commit();
+  } finally {
+    progress.end();
+  }
+  return { ...report, keys: exporter.keyCount, libraries: exporter.libraryCount, bytes: file.sizeBytes };
+}
+
+async function withSource(flags: NodeFlags, db: number, work: (source: ExportSource) => Promise<void>): Promise<void> {
+  const store = await connectTo({ ...flags, db }, { timeoutMs: REQUEST_TIMEOUT_MS });
+  try {
+    await work(new ExportSource(store, db));
+  } finally {
+    await store.close();
+  }
+}
+
+/** Returns 0 if the node gives no estimate, for example because the user may not ask for it. */
+async function estimateKeys(flags: NodeFlags, dbs: readonly number[]): Promise<number> {
+  try {
+    const reply = await ask(flags, ['TORC.DB', 'LIST']);
+    if (!(reply instanceof Uint8Array)) return 0;
+    const all = JSON.parse(Buffer.from(reply).toString()) as { db: number; keys: number | null }[];
+    return all.reduce((sum, { db, keys }) => sum + (dbs.includes(db) ? (keys ?? 0) : 0), 0);
+  } catch (error) {
+    if (!(error instanceof AskError)) throw error;
+    return 0;
+  }
+}
+
+/** Returns the line for standard error. */
+function addLoss({ lossCounts, losses }: Report, { kind, key, detail }: Loss): string {
+  lossCounts[kind] = (lossCounts[kind] ?? 0) + 1;
+  if (losses.length < MAX_REPORTED_LOSSES) {
+    losses.push({ kind, db: key?.db ?? null, key: key === undefined ? null : jsonBytes(key.name), detail });
+  }
+  return key === undefined ? detail : `key ${quoted(key.name)} in database ${key.db}: ${detail}`;
+}
+
+const LOSS_TEXTS: Readonly<Record<LossKind, (keys: string) => string>> = {
+  'field-expiries': (keys) => `the field expiries of ${keys}`,
+  siblings: (keys) => `the older siblings of ${keys}`,
+  libraries: () => 'the function libraries',
+  changing: (keys) => `${keys} that kept changing`,
+  unreadable: (keys) => `${keys} that could not be read`,
+};
+
+function summaryText(path: string, { keys, libraries, bytes, lossCounts }: Report): string {
+  const code = libraries === 0 ? '' : ` and ${libraries} function ${libraries === 1 ? 'library' : 'libraries'}`;
+  const lost = Object.entries(lossCounts).map(([kind, count]) => LOSS_TEXTS[kind as LossKind](countText(count, 'key')));
+  const rest = lost.length === 0 ? '' : `Left out: ${lost.join('; ')}.\n`;
+  return `Exported ${countText(keys, 'key')}${code} to ${path} (${sizeText(bytes)}).\n${rest}`;
+}

@@ -1,0 +1,78 @@
+/** Runs `torc export` against a ring, and loads its file into redis-server. */
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { contentsOf, FAR_AHEAD_MS, run, writeEveryType, writeFieldExpiries } from '@torc/testkit/clients/every-type';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { Place } from '@torc/testkit/processes/running-torc';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
+
+const LIBRARY = "#!lua name=sample\nredis.register_function('one', function() return 1 end)";
+
+describe('torc export', { skip: torcOnly || redisServerMissing }, () => {
+  const place = new Place();
+  let ring: TorcRing;
+  let port: number;
+  let torc: RawClient;
+  before(async () => {
+    // With this scope, SCAN on one node would miss most keys.
+    ring = await TorcRing.start(3, undefined, '--key-scope', 'node');
+    port = ring.node(1).port;
+    torc = await RawClient.connect(port);
+  });
+  after(async () => {
+    torc[Symbol.dispose]();
+    await Promise.all([ring[Symbol.asyncDispose](), place.remove()]);
+  });
+
+  const load = (file: string): Promise<RedisProcess> =>
+    RedisProcess.start('--dir', place.folder, '--dbfilename', file, '--sanitize-dump-payload', 'yes');
+
+  test('keys that came from redis-server go back to it unchanged', async () => {
+    await using source = await RedisProcess.start();
+    using original = await RawClient.connect(source.port);
+    await writeEveryType(original);
+    const contents = await contentsOf(original);
+    for (const db of [15, 0]) {
+      await run(torc, 'SELECT', db);
+      for (const [key, { expiresAtMs = 0 }] of contents) {
+        await run(torc, 'RESTORE', key, expiresAtMs, (await run(original, 'DUMP', key)) as Buffer, 'ABSTTL');
+      }
+    }
+    await run(torc, 'FUNCTION', 'LOAD', LIBRARY);
+
+    const { code, text, err } = await place.sh('torc export all.rdb', port);
+    assert.equal(code, 0, err);
+    assert.match(text, new RegExp(`^Exported ${2 * contents.size} keys and 1 function library to all.rdb`));
+    await using redis = await load('all.rdb');
+    using client = await RawClient.connect(redis.port);
+    for (const db of [0, 15]) {
+      await run(client, 'SELECT', db);
+      assert.deepEqual(await contentsOf(client), contents);
+    }
+    assert.equal(await run(client, 'FCALL', 'one', 0), 1);
+  });
+
+  test('field expiries are named as lost in an RDB file, and kept in JSON Lines', async () => {
+    await writeFieldExpiries(torc);
+    const rdb = await place.sh('torc export fields.rdb --databases 0 --json', port);
+    const { lossCounts, losses } = JSON.parse(rdb.text) as { lossCounts: object; losses: { key: string }[] };
+    assert.deepEqual([rdb.code, lossCounts], [1, { 'field-expiries': 3 }]);
+    assert.deepEqual(losses.map(({ key }) => key).sort(), ['hash:expiring', 'hash:large', 'hash:small']);
+    assert.match(rdb.err, /^key "hash:small" in database 0: 2 of its fields lost their expiry/m);
+    await using redis = await load('fields.rdb');
+    using client = await RawClient.connect(redis.port);
+    assert.equal(await run(client, 'HLEN', 'hash:expiring'), 2);
+
+    const json = await place.sh('torc export fields.jsonl --databases 0', port);
+    assert.equal(json.code, 0, json.err);
+    const lines = (await readFile(join(place.folder, 'fields.jsonl'), 'utf8')).trimEnd().split('\n');
+    const records = lines.map((line) => JSON.parse(line) as { key?: string; more?: true; value: unknown[] });
+    assert.equal(records.filter(({ key, more }) => key !== undefined && !more).length, await run(client, 'DBSIZE'));
+    const field = records.find(({ key }) => key === 'hash:expiring')?.value[0];
+    assert.deepEqual(field, { field: 'a', value: '1', expiresAtMs: FAR_AHEAD_MS - 1 });
+  });
+});
