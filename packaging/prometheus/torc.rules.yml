@@ -156,3 +156,11 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: 'the {{ $labels.of }} of {{ $labels.instance }} expires in {{ $value }} days'
+
+      # Not every member hears of every backup. Nodes that were never backed up report 0.
+      - alert: TorcBackupOld
+        expr: time() - max by (job) (torc_last_backup_timestamp_seconds > 0) > 26 * 3600
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'the last backup of {{ $labels.job }} is more than 26 hours old'

@@ -6,6 +6,8 @@
  */
 import { benchAbuse } from './abuse/abuse.ts';
 import { abuseHelp, parseAbuseOptions } from './abuse/options.ts';
+import { benchBackup } from './backup/backup.ts';
+import { backupHelp, parseBackupOptions } from './backup/options.ts';
 import { benchCluster } from './cluster/cluster.ts';
 import { clusterHelp, parseClusterOptions } from './cluster/options.ts';
 import { benchEngine } from './engine/engine.ts';
@@ -49,6 +51,7 @@ const help = `npm run bench -- NAME [options]
   queue     BullMQ's jobs a second on one node and on a ring, beside Redis
   scale     messages and syncs for a SET in simulated rings of 9, 30 and 100 nodes
   profile   where a node and a ring spend their processor time
+  backup    a full backup beside cp, and the size of an incremental one
   engine    the engine beside other stores that a program embeds: classic-level, lmdb, better-sqlite3
   open      opening a large store, cleanly and after kill -9; memory and amplification while it is used
   pauses    garbage collections and stalls of the event loop in a ring under load
@@ -79,6 +82,7 @@ const benches: Readonly<Record<string, (args: readonly string[]) => Promise<void
   queue: (args) => run(parseQueueOptions(args), queueHelp, benchQueue),
   scale: (args) => run(parseScaleOptions(args), scaleHelp, benchScale),
   profile: (args) => run(parseProfileOptions(args), profileHelp, benchProfile),
+  backup: (args) => run(parseBackupOptions(args), backupHelp, benchBackup),
   engine: (args) => run(parseEngineOptions(args), engineHelp, benchEngine),
   open: (args) => run(parseOpenOptions(args), openHelp, benchOpen),
   pauses: (args) => run(parsePausesOptions(args), pausesHelp, benchPauses),

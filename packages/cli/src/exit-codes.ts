@@ -18,6 +18,14 @@ export const EXIT_CODES: readonly ExitRow[] = [
       'invalid usage or settings, or the node would be exposed without authentication',
     ],
   },
+  {
+    commands: ['backup'],
+    means: [
+      'success',
+      'the action failed or was refused, a backup is damaged, or the new backup may lack undelivered hints',
+      NOT_ASKED,
+    ],
+  },
   { commands: ['get'], means: ['the key has a value', 'the key has no value, or the read failed', NOT_ASKED] },
   { commands: ['put'], means: ['the value was stored', 'the write failed, or its outcome is unknown', NOT_ASKED] },
   { commands: ['del'], means: ['all keys were deleted', 'a key did not exist, or a delete failed', NOT_ASKED] },

@@ -55,6 +55,7 @@ const ENTRIES: readonly Entry[] = [
   { name: 'scan', group: KEYS, load: async () => (await import('./commands/scan.ts')).scanCommand() },
   { name: 'explain', group: KEYS, load: async () => (await import('./commands/explain.ts')).explainCommand() },
   { name: 'export', group: DATA, load: async () => (await import('./commands/export.ts')).exportCommand() },
+  { name: 'backup', group: DATA, load: async () => (await import('./commands/backup.ts')).backupCommand() },
   { name: 'inspect', group: DIRECTORIES, load: async () => (await import('./commands/inspect.ts')).inspectCommand() },
   { name: 'fsck', group: DIRECTORIES, load: async () => (await import('./commands/fsck.ts')).fsckCommand() },
   { name: 'bench', group: TOOLS, load: async () => (await import('./commands/bench.ts')).benchCommand() },

@@ -33,3 +33,5 @@ export const STATE_END_CHECKSUM = 9;
 export const STATE_KEPT_LOG = 10;
 /** 1 while the directory may hold keys from before a change of their database's layout, and otherwise 0. */
 export const STATE_STRAY_KEYS = 11;
+/** The time at which `torc backup create` last reported a complete backup to this node, in ms since 1970. */
+export const STATE_LAST_BACKUP_MS = 12;

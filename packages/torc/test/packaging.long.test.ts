@@ -160,7 +160,13 @@ describe('the unit for systemd', () => {
       const file = join(folder, 'torc.service');
       await writeFile(file, unit.replace('/usr/local/bin/torc', process.execPath));
       await cp(join(root, 'packaging/systemd/ring.conf'), join(folder, 'torc.service.d', 'ring.conf'));
-      const { status, stdout, stderr } = spawnSync('systemd-analyze', ['verify', file], { encoding: 'utf8' });
+      const backup = ['torc-backup.service', 'torc-backup.timer'];
+      for (const name of backup) {
+        const text = readFileSync(join(root, 'packaging/systemd', name), 'utf8');
+        await writeFile(join(folder, name), text.replaceAll('/usr/local/bin/torc', process.execPath));
+      }
+      const files = [file, ...backup.map((name) => join(folder, name))];
+      const { status, stdout, stderr } = spawnSync('systemd-analyze', ['verify', ...files], { encoding: 'utf8' });
       assert.deepEqual([status, stdout, stderr], [0, '', '']);
     } finally {
       await rm(folder, { recursive: true, force: true });

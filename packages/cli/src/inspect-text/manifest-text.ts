@@ -7,6 +7,7 @@ import {
   STATE_HEARD_STAMP,
   STATE_KEPT_LOG,
   STATE_STAMP_CEILING,
+  STATE_LAST_BACKUP_MS,
   STATE_STRAY_KEYS,
   STATE_WALL_MS,
 } from '@torc/storage/state-names';
@@ -21,6 +22,7 @@ const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
   [STATE_HEARD_STAMP, 'highest peer stamp'],
   [STATE_KEPT_LOG, 'log kept from segment'],
   [STATE_STRAY_KEYS, 'may have keys of an earlier layout'],
+  [STATE_LAST_BACKUP_MS, 'last backup (ms)'],
 ]);
 
 export function manifestText(report: ManifestReport): string {

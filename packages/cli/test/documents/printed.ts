@@ -19,9 +19,11 @@ export interface PrintedCommand {
 
 /**
  * Pages whose code blocks are skipped. The API pages contain declarations, and the format and protocol pages contain
- * byte dumps. The backup and upgrade pages are run by `packages/cli/test/commands/backup.long.test.ts`.
+ * byte dumps. The checkpoint and upgrade pages are run by `packages/cli/test/commands/checkpoints.long.test.ts`, and
+ * the backup page by `packages/cli/test/backup/standalone.long.test.ts`.
  */
-const NOT_HERE = /^docs\/(api|internals\/formats|internals\/protocols)\/|^docs\/operating\/(backup|upgrade)\.md$/;
+const NOT_HERE =
+  /^docs\/(api|internals\/formats|internals\/protocols)\/|^docs\/operating\/(backup|checkpoints|upgrade)\.md$/;
 
 /** Returns the code blocks of the README and the manual. */
 export function printedBlocks(): readonly PrintedBlock[] {

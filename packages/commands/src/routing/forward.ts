@@ -1,10 +1,12 @@
 /** Forwards a command to the leader of its keys, or in parts to several leaders, and builds the client's reply. */
 import { CodecError } from '@torc/base/errors';
+import type { Level } from '@torc/base/level';
 import { type RequestOutcome, RoutedRequest } from '@torc/node/request';
+import type { EngineKey } from '@torc/storage/key';
 import { runAside } from '@torc/storage/run-aside';
 import { type CommandArgs, copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import type { Caller, Command, ReplySink } from '../command.ts';
+import type { Caller, Command, Forwarder, ReplySink } from '../command.ts';
 import { failureText } from '../errors.ts';
 import { answerError, holding, publishing, type Render, thrown } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
@@ -12,7 +14,7 @@ import type { Session } from '../session.ts';
 import { onlyKeyArgument } from '../table/keys.ts';
 import { argsOf, commandBody, hasMessages, replyOf, tookUsOf } from './body.ts';
 import { commandLevel } from './levels.ts';
-import { CROSS_SLOT } from './shared-arc.ts';
+import { CROSS_SLOT, unroutable } from './shared-arc.ts';
 import { commandReply, outcomeMessages } from './outcome-reply.ts';
 import { readMany } from './read-many.ts';
 import { runOnValues } from './read-values.ts';
@@ -29,9 +31,9 @@ class ForwardedCall extends RoutedRequest implements Caller {
   readonly #command: Command;
   readonly #sink: ReplySink;
 
-  constructor(call: Call, command: Command, arc: number, deadlineMs: number, sink: ReplySink) {
+  constructor(call: Call, command: Command, arc: number, deadlineMs: number, sink: ReplySink, level?: Level) {
     const body = commandBody(call.args, call.db, call.reply.protocol);
-    super({ arc, body, writes: command.writes, level: commandLevel(call, command) }, deadlineMs);
+    super({ arc, body, writes: command.writes, level: level ?? commandLevel(call, command) }, deadlineMs);
     this.#call = call;
     this.#command = command;
     this.#sink = sink;
@@ -64,6 +66,19 @@ export function forward(
   const arc = command.forward === undefined ? arcOfOnlyKey(call, ringHost, command) : undefined;
   if (arc === undefined) forwardSeveral(call, ringHost, command, sink, redirect);
   else forwardWhole(call, ringHost, command, arc, sink, redirect);
+}
+
+/** Forwards a command without keys to the leader of a ring position. It is never redirected. */
+export function forwardToPosition(
+  call: Call,
+  { leaders, ring }: RingAccess,
+  { command, sink }: Forwarder,
+  { bucket, position }: EngineKey,
+  level: Level,
+): void {
+  const arc = leaders.arcAt(bucket, position);
+  if (arc === undefined) return sink.settle(answerError(unroutable(leaders, bucket)), 0, callerOf(call));
+  leaders.run(new ForwardedCall(call, command, arc, ring.monotonicMs() + ring.options.deadlineMs, sink, level));
 }
 
 function arcOfOnlyKey({ args, db, keyspace }: Call, { leaders }: RingAccess, command: Command): number | undefined {

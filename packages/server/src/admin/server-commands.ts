@@ -25,6 +25,7 @@ import { torcJoin } from './ring/join.ts';
 import { torcRecover } from './ring/recover.ts';
 import { torcStatus } from './ring/status.ts';
 import { torcTopology, torcVoters } from './ring/topology.ts';
+import { torcBackup } from './server/backup.ts';
 import { command } from './server/command.ts';
 import { config } from './server/config.ts';
 import { debug } from './server/debug.ts';
@@ -56,6 +57,7 @@ export const COMMANDS: CommandTable = new CommandTable([
   ...family('pubsub', SUBSCRIBE_ROWS),
   ...family('cluster', [cluster]),
   ...family('server', [
+    torcBackup,
     torcChange,
     torcDc,
     torcQuiesce,

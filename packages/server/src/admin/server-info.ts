@@ -3,6 +3,8 @@ import type { Call, CommandServer } from '@torc/commands/call';
 import type { CommandTable } from '@torc/commands/table/command-table';
 import type { Container, Row, Subcommand } from '@torc/commands/table/row';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
+import type { OpenSnapshots } from '../backup/open-snapshots.ts';
+import type { PageBuilds } from '../backup/page-builds.ts';
 import type { Saves } from '../directory/saves.ts';
 import type { MemberChanges } from '../join/member-changes.ts';
 import type { Advertised } from '../join/node-address.ts';
@@ -69,6 +71,7 @@ export interface ServerInfo extends CommandServer, Clients {
   readonly encodingThresholds: Map<string, number>;
   readonly monitors: Monitors;
   readonly saves: Saves;
+  readonly backups: { readonly snapshots: OpenSnapshots; readonly builds: PageBuilds };
   /** Adds and removes members. Absent on an embedded node. */
   changes?: MemberChanges;
   /** Requests a clean shutdown, like a termination signal. */

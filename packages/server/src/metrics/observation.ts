@@ -2,6 +2,7 @@
 import type { DurationHistogram } from '@torc/base/duration-histogram';
 import type { RingApi, RingFigures } from '@torc/node/admin/ring-api';
 import type { NodeFigures, TorcNode } from '@torc/node/node';
+import { STATE_LAST_BACKUP_MS } from '@torc/storage/state-names';
 import type { JobCounts } from '../log/job-watch.ts';
 import type { LogOutput } from '../log/log-output.ts';
 import type { ServerInfo } from '../admin/server-info.ts';
@@ -20,6 +21,7 @@ export interface Observed {
 
 export interface Observation extends Pick<Observed, 'info' | 'lags' | 'jobs' | 'logOutput'>, NodeFigures {
   readonly isReady: boolean;
+  readonly lastBackupMs: number;
   readonly ring:
     | (RingFigures & { readonly clusterId: string; readonly node: string; readonly nameOf: (actor: number) => string })
     | undefined;
@@ -28,7 +30,8 @@ export interface Observation extends Pick<Observed, 'info' | 'lags' | 'jobs' | '
 export function observe({ node, info, lags, jobs, logOutput, ring }: Observed): Observation {
   const nameOf = (actor: number): string => ring?.nameOf(actor) ?? '';
   const member = ring && { ...ring.figures(), clusterId: ring.clusterId, node: nameOf(ring.actor), nameOf };
-  return { ...node.figures(), info, lags, jobs, logOutput, isReady: isReady(ring), ring: member };
+  const lastBackupMs = node.engine.state(STATE_LAST_BACKUP_MS);
+  return { ...node.figures(), info, lags, jobs, logOutput, lastBackupMs, isReady: isReady(ring), ring: member };
 }
 
 /**

@@ -15,6 +15,14 @@ export const PROCESS_METRICS: readonly Metric[] = metricsOf({
     help: 'Unix time at which the node began to serve. It changes with every restart.',
     read: ({ info }) => info.startedWallMs / 1000,
   },
+  torc_last_backup_timestamp_seconds: {
+    help: 'Unix time at which torc backup create last reported a complete backup to this node, or 0. In a ring, use the highest value of all members.',
+    read: ({ lastBackupMs }) => lastBackupMs / 1000,
+  },
+  torc_backup_snapshots: {
+    help: 'Snapshots that backups are reading. Each keeps replaced tables on the disk.',
+    read: ({ info }) => info.backups.snapshots.count,
+  },
   torc_cpu_seconds_total: {
     help: 'CPU time of all threads. The rate can exceed 1, because flushes and compactions run in a worker thread.',
     labels: ['mode'],

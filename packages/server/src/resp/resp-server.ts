@@ -25,6 +25,8 @@ import type { RingHost } from '../admin/ring-host.ts';
 import { CATALOG, COMMANDS } from '../admin/server-commands.ts';
 import { countsAtStart, type ServerInfo } from '../admin/server-info.ts';
 import { diskUse } from '../directory/disk-use.ts';
+import { OpenSnapshots } from '../backup/open-snapshots.ts';
+import { PageBuilds } from '../backup/page-builds.ts';
 import { Saves } from '../directory/saves.ts';
 import { ClientPorts } from '../net/client-ports.ts';
 import { addressOf, arrivalOf, localAddressOf } from '../net/socket-addresses.ts';
@@ -191,6 +193,7 @@ export class RespServer implements NodeListener, ConnectionHost {
       encodingThresholds: new Map(),
       monitors: new Monitors({ clock, command: MONITOR, outputOf: ({ id }) => this.#monitorOutput(id) }),
       saves: savesOf(node, options),
+      backups: { snapshots: new OpenSnapshots(node, clock), builds: new PageBuilds(node, clock) },
       scanCursors: new ScanCursors(node.identity.boot),
       random: () => options.random(),
       shutdown: () => options.shutdown(),
@@ -356,6 +359,8 @@ export class RespServer implements NodeListener, ConnectionHost {
     for (const connection of this.#connections.values()) connection.socket.end();
     await Promise.all([closed, empty]);
     clearTimeout(cut);
+    this.info.backups.snapshots.stop();
+    this.info.backups.builds.stop();
   }
 
   #resumeLater(): void {

@@ -161,6 +161,7 @@ export const ONLY_TORC: ReadonlyMap<string, string> = new Map([
   ['torc.change', 'specific to Torc'],
   ['torc.moves', 'specific to Torc'],
   ['torc.dc', 'specific to Torc'],
+  ['torc.backup', 'specific to Torc'],
   ['torc.db', 'specific to Torc'],
   ['torc.quiesce', 'specific to Torc'],
   ['torc.hot', 'specific to Torc'],

@@ -125,3 +125,19 @@ tests:
         alertname: TorcDiskFull
       - eval_time: 30m
         alertname: TorcDamage
+  - interval: 1m
+    input_series:
+      - series: 'torc_last_backup_timestamp_seconds{job="stale", instance="a"}'
+        values: '60x1600'
+      - series: 'torc_last_backup_timestamp_seconds{job="fresh", instance="a"}'
+        values: '60x1600'
+      - series: 'torc_last_backup_timestamp_seconds{job="fresh", instance="b"}'
+        values: '60x1440 86400x159'
+      - series: 'torc_last_backup_timestamp_seconds{job="never", instance="a"}'
+        values: '0x1600'
+    alert_rule_test:
+      - eval_time: 1590m
+        alertname: TorcBackupOld
+        exp_alerts:
+          - exp_labels: { job: stale, severity: ticket }
+            exp_annotations: { summary: 'the last backup of stale is more than 26 hours old' }

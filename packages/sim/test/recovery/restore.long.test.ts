@@ -1,5 +1,5 @@
 /**
- * Tests backup and restore as described in `docs/operating/backup.md`. Each member's backup is taken at a different
+ * Tests restores as described in `docs/operating/checkpoints.md`. Each member's backup is taken at a different
  * time.
  */
 import assert from 'node:assert/strict';

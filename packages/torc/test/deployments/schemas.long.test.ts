@@ -43,6 +43,7 @@ test('the compose file', { skip }, () => {
 
 test('the manifests for Kubernetes', { skip }, () => {
   const validate = ['kubernetes-validate', '--strict'];
+  check(validate, 'kubernetes/backup.yaml', 'concurrencyPolicy');
   const said =
     check(validate, 'kubernetes/torc.yaml', 'readinessProbe') + check(validate, 'kubernetes/secret.yaml', 'stringData');
   assert.equal(said.match(/passed for resource/g)?.length, 9, said);

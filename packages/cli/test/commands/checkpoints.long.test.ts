@@ -1,4 +1,4 @@
-/** Runs the commands of `docs/operating/backup.md` and `upgrade.md` verbatim, with the test's paths and ports. */
+/** Runs the commands of `docs/operating/checkpoints.md` and `upgrade.md`, with the test's paths and ports. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,14 +6,14 @@ import { after, describe, test } from 'node:test';
 import { freeRow } from '@torc/testkit/processes/free-ports';
 import { Place } from '@torc/testkit/processes/running-torc';
 
-const pages = ['backup.md', 'upgrade.md']
+const pages = ['checkpoints.md', 'upgrade.md']
   .map((name) => readFileSync(new URL(`../../../../docs/operating/${name}`, import.meta.url), 'utf8'))
   .join('');
 const [backUp = '', restore = '', backUpMember = '', restoreMember = '', waitForAll = ''] = [
   ...pages.matchAll(/^```sh\n(.*?)^```$/gms),
 ].map(([, lines = '']) => lines);
 
-describe('the page on backups', { timeout: 600_000 }, () => {
+describe('the page on checkpoints', { timeout: 600_000 }, () => {
   const place = new Place();
   after(() => place.remove());
 

@@ -1,0 +1,108 @@
+/**
+ * The backups in a target. Each has a folder that is named by its id, and ids ascend in the order in which the backups
+ * began.
+ *
+ * 1. A backup writes only into its own folder, so it cannot damage an earlier one.
+ * 2. It writes the file `running` first, and deletes that file after it has written its manifest.
+ * 3. A folder with neither file holds parts that later backups still need, after its own backup was pruned.
+ */
+import { randomBytes } from 'node:crypto';
+import { groupBy } from '@torc/base/group-by';
+import { NativeCompressor } from '@torc/server/ports/compressor-native';
+import { BackupError, DamagedBackup } from './backup-error.ts';
+import { type Manifest, type Part, parseManifest, sha256Of } from './manifest.ts';
+import type { StoredFile, Target } from './target.ts';
+
+export const MANIFEST = 'manifest';
+export const RUNNING = 'running';
+
+/** A running backup rewrites its file `running` at this interval. */
+export const HEARTBEAT_MS = 60_000;
+
+const ID = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-[0-9a-f]{6}$/;
+const FILE = /\/(manifest|running|\d+\.(data|index))(\.tmp)?$/;
+const LZ4 = 1;
+
+export interface Folder {
+  readonly id: string;
+  readonly state: 'complete' | 'unfinished' | 'no-manifest';
+  readonly files: readonly StoredFile[];
+}
+
+export type PartSource = Pick<Archive, 'read' | 'pathOf'>;
+
+export class Archive {
+  readonly target: Target;
+  readonly #compressor = new NativeCompressor();
+
+  constructor(target: Target) {
+    this.target = target;
+  }
+
+  /** Lists the folders, oldest first. Files that Torc did not write are omitted. */
+  async folders(): Promise<Folder[]> {
+    const all = (await this.target.list(ID)).filter(({ name }) => FILE.test(name));
+    const folders = [...groupBy(all, ({ name }) => name.slice(0, name.indexOf('/')))].map(([id, files]): Folder => {
+      const has = (file: string): boolean => files.some(({ name }) => name === `${id}/${file}`);
+      const isUnfinished = has(RUNNING) || has(`${RUNNING}.tmp`);
+      return { id, files, state: has(MANIFEST) ? 'complete' : isUnfinished ? 'unfinished' : 'no-manifest' };
+    });
+    return folders.sort((a, b) => (a.id < b.id ? -1 : 1));
+  }
+
+  /** Returns the backup with this id, or else the newest that was finished. It never falls back to an older one. */
+  async choose(id: string | undefined): Promise<Manifest> {
+    const folders = await this.folders();
+    const { location } = this.target;
+    const found = folders.findLast((folder) => (id === undefined ? folder.state !== 'unfinished' : folder.id === id));
+    if (found?.state === 'unfinished') throw new BackupError(`the backup ${found.id} is unfinished: choose another`);
+    if (found !== undefined) return this.manifest(found.id);
+    if (id === undefined) throw new BackupError(`there is no complete backup in ${location}`);
+    throw new BackupError(`there is no backup ${id} in ${location}: torc backup list shows the ids`);
+  }
+
+  async manifest(id: string): Promise<Manifest> {
+    const name = `${id}/${MANIFEST}`;
+    const manifest = parseManifest(await this.#get(name), this.pathOf(name));
+    if (manifest.id !== id) throw new DamagedBackup(`${this.pathOf(name)} belongs to the backup ${manifest.id}`);
+    return manifest;
+  }
+
+  async write(name: string, raw: Uint8Array): Promise<Part> {
+    const bytes = this.#compressor.compress(LZ4, raw);
+    await this.target.put(name, bytes);
+    return { name, sizeBytes: bytes.length, rawBytes: raw.length, sha256: sha256Of(bytes) };
+  }
+
+  /** Returns the uncompressed contents of a part, or rejects with a `DamagedBackup`. */
+  async read({ name, sizeBytes, rawBytes, sha256 }: Part): Promise<Uint8Array> {
+    const bytes = await this.#get(name);
+    const damaged = (problem: string): Error => new DamagedBackup(`${this.pathOf(name)} is damaged: ${problem}`);
+    if (bytes.length !== sizeBytes) throw damaged(`it has ${bytes.length} bytes instead of ${sizeBytes}`);
+    if (sha256Of(bytes) !== sha256) throw damaged('its checksum does not match');
+    return this.#compressor.decompress(LZ4, bytes, rawBytes);
+  }
+
+  pathOf(name: string): string {
+    return `${this.target.location.replace(/\/+$/, '')}/${name}`;
+  }
+
+  async #get(name: string): Promise<Uint8Array> {
+    const bytes = await this.target.get(name);
+    if (bytes === undefined) throw new DamagedBackup(`${this.pathOf(name)} is missing`);
+    return bytes;
+  }
+}
+
+/** Returns an id that sorts after all existing ones, even if this machine's clock is behind. */
+export function newId(folders: readonly Folder[], nowMs: number): string {
+  const newestMs = Date.parse(folders.at(-1)?.id.replace(ID, '$1-$2-$3T$4:$5:$6Z') ?? '') || 0;
+  const time = new Date(Math.max(nowMs, newestMs + 1000)).toISOString().replaceAll(/[-:]|\.\d+/g, '');
+  return `${time}-${randomBytes(3).toString('hex')}`;
+}
+
+/** Returns a test for whether a part is among the listed files, with its full size. */
+export function presentIn(folders: readonly Folder[]): (part: Part) => boolean {
+  const sizes = new Map(folders.flatMap(({ files }) => files.map(({ name, sizeBytes }) => [name, sizeBytes])));
+  return ({ name, sizeBytes }) => sizes.get(name) === sizeBytes;
+}

@@ -1,0 +1,15 @@
+/** The expected failures of `torc backup`. Their messages are shown to the user. */
+
+export class BackupError extends Error {
+  override readonly name: string = 'BackupError';
+}
+
+/** A file of a backup is missing or damaged. */
+export class DamagedBackup extends BackupError {
+  override readonly name = 'DamagedBackup';
+}
+
+/** A request failed for a reason that may pass, such as a failover. */
+export class Interruption extends BackupError {
+  override readonly name = 'Interruption';
+}

@@ -1,0 +1,84 @@
+/** Stores backups in a directory. Only their owner may read them, because they contain data and password hashes. */
+import { mkdir, open, readdir, readFile, rename, rmdir, stat, unlink } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { codeOf } from '@torc/server/process/error-code';
+import { syncDirectoryOnPool } from '@torc/server/process/sync-directory';
+import { BackupError } from './backup-error.ts';
+import type { StoredFile, Target } from './target.ts';
+
+export class DirectoryTarget implements Target {
+  readonly location: string;
+  readonly #root: string;
+
+  constructor(location: string) {
+    this.location = location;
+    this.#root = resolve(location);
+  }
+
+  list(folders: RegExp): Promise<StoredFile[]> {
+    return this.#attempt('list', '', async () => {
+      const files: StoredFile[] = [];
+      for (const folder of (await unlessMissing(readdir(this.#root))) ?? []) {
+        if (!folders.test(folder)) continue;
+        for (const file of (await unlessMissing(readdir(join(this.#root, folder)))) ?? []) {
+          const found = await unlessMissing(stat(join(this.#root, folder, file)));
+          if (found?.isFile())
+            files.push({ name: `${folder}/${file}`, sizeBytes: found.size, modifiedMs: found.mtimeMs });
+        }
+      }
+      return files;
+    });
+  }
+
+  get(name: string): Promise<Uint8Array | undefined> {
+    return this.#attempt('read', name, (path) => unlessMissing(readFile(path)));
+  }
+
+  put(name: string, bytes: Uint8Array): Promise<void> {
+    return this.#attempt('write', name, async (path) => {
+      await makeDirectory(dirname(path));
+      const file = await open(`${path}.tmp`, 'w', 0o600);
+      try {
+        await file.writeFile(bytes);
+        await file.sync();
+      } finally {
+        await file.close();
+      }
+      await rename(`${path}.tmp`, path);
+      await syncDirectoryOnPool(dirname(path));
+    });
+  }
+
+  delete(name: string): Promise<void> {
+    return this.#attempt('delete', name, async (path) => {
+      await unlessMissing(unlink(path));
+      await unlessMissing(syncDirectoryOnPool(dirname(path)));
+      await rmdir(dirname(path)).catch((error: unknown) => {
+        if (!['ENOTEMPTY', 'EEXIST', 'ENOENT'].includes(codeOf(error) ?? '')) throw error;
+      });
+    });
+  }
+
+  async #attempt<T>(verb: string, name: string, work: (path: string) => Promise<T>): Promise<T> {
+    try {
+      return await work(join(this.#root, name));
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      throw new BackupError(`cannot ${verb} ${join(this.location, name)}: ${(error as Error).message}`);
+    }
+  }
+}
+
+/** Creates a directory and its parents durably. */
+async function makeDirectory(path: string): Promise<void> {
+  const first = await mkdir(path, { recursive: true, mode: 0o700 });
+  if (first === undefined) return;
+  for (let made = path; made !== dirname(first); made = dirname(made)) await syncDirectoryOnPool(dirname(made));
+}
+
+function unlessMissing<T>(work: Promise<T>): Promise<T | undefined> {
+  return work.catch((error: unknown) => {
+    if (codeOf(error) !== 'ENOENT') throw error;
+    return undefined;
+  });
+}

@@ -1,0 +1,81 @@
+/**
+ * A layer describes the entries of a share as edits to those of the layer below it. Each edit is a varint, 3 × count +
+ * operation. `ADD` is followed by that many entries. `KEEP` and `SKIP` copy or drop the next entries from below, and
+ * those that remain at the end are dropped. A delete is thus recorded without any tombstone.
+ */
+import { ByteReader } from '@torc/base/byte-reader';
+import type { ByteWriter } from '@torc/base/byte-writer';
+import { type Entry, readEntry } from '@torc/server/backup/entry';
+import type { PartSource } from './archive.ts';
+import { DamagedBackup } from './backup-error.ts';
+import type { Part } from './manifest.ts';
+
+export const ADD = 0;
+export const KEEP = 1;
+export const SKIP = 2;
+const OPERATIONS = 3;
+
+export const MAX_TAKEN = 1024;
+
+export interface StoredEntry extends Entry {
+  /** The encoded entry. */
+  readonly bytes: Uint8Array;
+}
+
+export function writeEdit(into: ByteWriter, operation: number, count: number): void {
+  if (count > 0) into.varint(OPERATIONS * count + operation);
+}
+
+/** Reads the entries that result from a stack of layers. It holds one part of each layer in memory. */
+export class LayerReader {
+  readonly #archive: PartSource;
+  readonly #parts: Part[];
+  readonly #below: LayerReader | undefined;
+  #name = '';
+  #bytes: Uint8Array = new Uint8Array(0);
+  #reader = new ByteReader('a layer', this.#bytes);
+  #operation = ADD;
+  #left = 0;
+
+  /** `layers` begins with the lowest. */
+  constructor(archive: PartSource, layers: readonly (readonly Part[])[]) {
+    this.#archive = archive;
+    this.#parts = [...(layers.at(-1) ?? [])];
+    this.#below = layers.length > 1 ? new LayerReader(archive, layers.slice(0, -1)) : undefined;
+  }
+
+  /** Returns up to `maxCount` further entries, and none only at the end. */
+  async take(maxCount: number = MAX_TAKEN): Promise<StoredEntry[]> {
+    while (this.#left > 0 || (await this.#readEdit())) {
+      const count = Math.min(this.#left, this.#operation === SKIP ? MAX_TAKEN : maxCount);
+      const entries = this.#operation === ADD ? this.#readEntries(count) : ((await this.#below?.take(count)) ?? []);
+      if (entries.length === 0) throw new DamagedBackup(`${this.#name} does not fit the backup that it is based on`);
+      this.#left -= entries.length;
+      if (this.#operation !== SKIP) return entries;
+    }
+    return [];
+  }
+
+  async #readEdit(): Promise<boolean> {
+    if (this.#reader.isDone) {
+      const part = this.#parts.shift();
+      if (part === undefined) return false;
+      this.#name = this.#archive.pathOf(part.name);
+      this.#bytes = await this.#archive.read(part);
+      this.#reader = new ByteReader(this.#name, this.#bytes);
+    }
+    const edit = this.#reader.varint();
+    this.#operation = edit % OPERATIONS;
+    this.#left = Math.floor(edit / OPERATIONS);
+    return true;
+  }
+
+  #readEntries(count: number): StoredEntry[] {
+    const reader = this.#reader;
+    return Array.from({ length: count }, () => {
+      const start = reader.at;
+      const { kind, db, number, key, value } = readEntry(reader);
+      return { kind, db, number, key, value, bytes: this.#bytes.subarray(start, reader.at) };
+    });
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * The manifest of a backup (`docs/internals/formats/backup.md`). It is written last, and names every file that the
+ * backup needs, including those that earlier backups wrote. A backup without a manifest does not exist.
+ */
+import { createHash } from 'node:crypto';
+import type { PlannedDatabase } from '@torc/server/admin/backup-plan';
+import type { Share } from '@torc/server/backup/share';
+import { BackupError, DamagedBackup } from './backup-error.ts';
+
+const FORMAT_VERSION = 1;
+
+/** A compressed file. */
+export interface Part {
+  readonly name: string;
+  readonly sizeBytes: number;
+  readonly rawBytes: number;
+  readonly sha256: string;
+}
+
+export interface StoredShare extends Share {
+  /** The first layer has all entries, and each further one has the changes to the one before (`layer.ts`). */
+  readonly layers: readonly (readonly Part[])[];
+  /** The digests of the entries. */
+  readonly index: readonly Part[];
+  readonly entryCount: number;
+  /** The total size of the entries. */
+  readonly dataBytes: number;
+  /** The number of keys in each database that has any. */
+  readonly keys: Readonly<Record<string, number>>;
+}
+
+export interface Library {
+  readonly name: string;
+  readonly source: string;
+}
+
+export interface Manifest {
+  readonly id: string;
+  /** The id of the backup that this one was compared with. */
+  readonly base: string | null;
+  readonly startedMs: number;
+  readonly finishedMs: number;
+  readonly release: string;
+  readonly clusterId: string | null;
+  readonly databases: readonly PlannedDatabase[];
+  /** The lines of ACL LIST. In these and in the libraries, each character stands for one byte. */
+  readonly users: readonly string[];
+  readonly libraries: readonly Library[];
+  /** The undelivered hints, by member. The backup may lack these writes. */
+  readonly hints: Readonly<Record<string, number>>;
+  /** The members whose hints are unknown. */
+  readonly unreachable: readonly string[];
+  /** Shares without keys are omitted. */
+  readonly shares: readonly StoredShare[];
+}
+
+export function manifestBytes(manifest: Manifest): Uint8Array {
+  const body = Buffer.from(`torc backup ${FORMAT_VERSION}\n${JSON.stringify(manifest)}\n`);
+  return Buffer.concat([body, checksumLine(body)]);
+}
+
+/** `path` names the file in errors. */
+export function parseManifest(bytes: Uint8Array, path: string): Manifest {
+  const file = Buffer.from(bytes);
+  const body = file.subarray(0, file.lastIndexOf('\n', -2) + 1);
+  const [first = '', json = ''] = body.toString('utf8').split('\n');
+  const version = /^torc backup (\d{1,9})$/.exec(first)?.[1];
+  if (version === undefined || !checksumLine(body).equals(file.subarray(body.length))) {
+    throw new DamagedBackup(`${path} is damaged: its checksum does not match`);
+  }
+  if (Number(version) !== FORMAT_VERSION) {
+    throw new BackupError(`${path} has format version ${version}, which this release cannot read: use a newer one`);
+  }
+  return JSON.parse(json) as Manifest;
+}
+
+export function partsOf(shares: readonly StoredShare[]): Part[] {
+  return shares.flatMap(({ layers, index }) => [...layers.flat(), ...index]);
+}
+
+export function totalOf<T>(items: readonly T[], amount: (item: T) => number): number {
+  return items.reduce((sum, item) => sum + amount(item), 0);
+}
+
+export function sha256Of(bytes: Uint8Array): string {
+  return createHash('sha256').update(bytes).digest('hex');
+}
+
+function checksumLine(body: Uint8Array): Buffer {
+  return Buffer.from(`sha256 ${sha256Of(body)}\n`);
+}

@@ -1,0 +1,130 @@
+/** The connections of a backup or a restore: to the node that the user named, and directly to leaders if possible. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/connection/pipeline';
+import { addressOf } from '@torc/client/connection/redis-url';
+import { setupOf } from '@torc/client/connection/setup';
+import type { Plan, PlannedShare } from '@torc/server/admin/backup-plan';
+import { AskError } from '@torc/server/net/ask-server';
+import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { ask, type Asked } from '../ask-node.ts';
+import { MACHINE } from '../machine.ts';
+import { BackupError, Interruption } from './backup-error.ts';
+
+const REPLY_TIMEOUT_MS = 30_000;
+const RETRY_DELAYS_MS = [50, 200, 500, 1000, 2000, 4000, 8000, 8000, 8000];
+
+/** The errors that a retry cannot fix. */
+const PERMANENT = /^(ERR|NOPERM|NOAUTH|DISKFULL) /;
+
+type Words = readonly (string | Uint8Array)[];
+
+export class NodeLink {
+  readonly asked: Asked;
+  /** The bytes of the requests and replies that went through `read`, without their framing. */
+  transferredBytes = 0;
+  readonly #address: string;
+  readonly #pipelines = new Map<string, Pipeline>();
+  readonly #failedLeaders = new Set<string>();
+
+  constructor({ host, port, credentials }: Asked) {
+    this.asked = { host, port, credentials };
+    this.#address = addressOf(host, port);
+  }
+
+  /** Like `plan`, for the first request. It rejects with an `AskError` that explains a wrong address or password. */
+  async firstPlan(): Promise<Plan> {
+    const reply = await ask(this.asked, this.#planWords(), REPLY_TIMEOUT_MS);
+    if (!(reply instanceof ErrorReply)) return planIn(reply);
+    const isOld = reply.text.startsWith('ERR unknown command');
+    const problem = isOld ? 'is not a Torc node, or runs a release without torc backup' : `refused: ${reply.text}`;
+    throw new AskError(`${this.#address} ${problem}`);
+  }
+
+  async plan(): Promise<Plan> {
+    return planIn(await this.ask(this.#planWords()));
+  }
+
+  /** Rejects with an `Interruption` if a retry may succeed, and otherwise with a `BackupError`. */
+  ask(words: Words): Promise<Reply> {
+    return this.#askAt(this.#address, words);
+  }
+
+  /**
+   * Like `ask`, for a repeatable request that names a snapshot. It goes directly to the leader, unless that has failed
+   * before. If the leader's address leads to another ring from here, that ring does not know the snapshot.
+   */
+  async read({ leader }: PlannedShare, words: Words): Promise<Reply> {
+    const address = leader && addressOf(leader.host, leader.port);
+    let reply: Reply | undefined;
+    if (address !== undefined && !this.#failedLeaders.has(address)) {
+      try {
+        reply = await this.#askAt(address, words);
+      } catch (error) {
+        if (!(error instanceof BackupError)) throw error;
+        this.#failedLeaders.add(address);
+      }
+    }
+    reply ??= await this.ask(words);
+    for (const item of [words, reply].flat()) if (item instanceof Uint8Array) this.transferredBytes += item.length;
+    return reply;
+  }
+
+  /** Tells every reachable leader that a backup is complete, so that the metric survives the loss of a node. */
+  async reportDone({ shares }: Plan): Promise<void> {
+    const leaders = shares.flatMap(({ leader }) => (leader === undefined ? [] : [addressOf(leader.host, leader.port)]));
+    const addresses = [...new Set([this.#address, ...leaders])].filter((one) => !this.#failedLeaders.has(one));
+    await Promise.allSettled(addresses.map((address) => this.#askAt(address, ['TORC.BACKUP', 'DONE'])));
+  }
+
+  close(): void {
+    for (const pipeline of this.#pipelines.values()) pipeline.close();
+  }
+
+  #planWords(): Words {
+    return ['TORC.BACKUP', 'PLAN', ...(this.asked.credentials.tls === undefined ? [] : ['TLS'])];
+  }
+
+  async #askAt(address: string, words: Words): Promise<Reply> {
+    const pipeline = this.#pipelineTo(address);
+    const timer = setTimeout(() => pipeline.close(), REPLY_TIMEOUT_MS);
+    try {
+      const reply = await pipeline.ask(commandBytes(words), { isOver: false, leaves: () => {} });
+      if (!(reply instanceof ErrorReply)) return reply;
+      const message = `${address} answered: ${reply.text}`;
+      throw PERMANENT.test(reply.text) ? new BackupError(message) : new Interruption(message);
+    } catch (error) {
+      if (!(error instanceof ConnectionLost)) throw error;
+      throw new Interruption(`the request to ${address} failed: ${error.message}`);
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  #pipelineTo(address: string): Pipeline {
+    let pipeline = this.#pipelines.get(address);
+    if (pipeline === undefined || pipeline.hasEnded) {
+      pipeline = new Pipeline(MACHINE, address, DEFAULT_PIPELINE_LIMITS, () => {}, setupOf(this.asked.credentials, 0));
+      this.#pipelines.set(address, pipeline);
+    }
+    return pipeline;
+  }
+}
+
+/** Repeats `work` after each `Interruption`, for half a minute. If `progress` has changed, that time begins again. */
+export async function withRetries<T>(work: (isRetry: boolean) => Promise<T>, progress = (): number => 0): Promise<T> {
+  for (let [failures, reached] = [0, progress()]; ; failures += 1) {
+    try {
+      return await work(failures > 0);
+    } catch (error) {
+      if (progress() !== reached) [failures, reached] = [0, progress()];
+      const delayMs = RETRY_DELAYS_MS[failures];
+      if (!(error instanceof Interruption) || delayMs === undefined) throw error;
+      await sleep(delayMs);
+    }
+  }
+}
+
+function planIn(reply: Reply): Plan {
+  return JSON.parse(Buffer.from(reply as Uint8Array).toString('utf8')) as Plan;
+}

@@ -1,0 +1,82 @@
+/**
+ * `torc backup prune`: deletes old backups, and the files that no remaining backup needs.
+ *
+ * 1. Manifests are deleted first, so an interruption never leaves a backup without its files.
+ * 2. Nothing is deleted while a backup is running, because its manifest may come to name any file.
+ * 3. The newest backup is always kept, so a backup that begins meanwhile can build on it.
+ * 4. Nothing is deleted unless the manifests of all kept backups can be read, and their files exist.
+ */
+import { type Archive, type Folder, HEARTBEAT_MS, MANIFEST, presentIn, RUNNING } from './archive.ts';
+import { BackupError, DamagedBackup } from './backup-error.ts';
+import { inParallel } from './in-parallel.ts';
+import { partsOf, totalOf } from './manifest.ts';
+
+/** An unfinished backup that has written nothing for this long has broken off. */
+const ABANDONED_MS: number = 15 * HEARTBEAT_MS;
+const FILES_AT_ONCE = 8;
+
+export interface PruneOptions {
+  /** The number of backups to keep, at least 1. */
+  readonly keep: number;
+  readonly isDryRun: boolean;
+  readonly nowMs: number;
+}
+
+export interface PruneReport {
+  readonly kept: readonly string[];
+  /** Includes unfinished backups. */
+  readonly deleted: readonly string[];
+  readonly freedBytes: number;
+}
+
+export async function prune(archive: Archive, { keep, isDryRun, nowMs }: PruneOptions): Promise<PruneReport> {
+  const folders = await archive.folders();
+  const running = folders.find(
+    ({ state, files }) =>
+      state === 'unfinished' && files.some(({ modifiedMs }) => !(nowMs - modifiedMs > ABANDONED_MS)),
+  );
+  if (running !== undefined) {
+    throw new BackupError(
+      `the backup ${running.id} is running, or broke off less than ${ABANDONED_MS / 60_000} minutes ago: try again later`,
+    );
+  }
+  const kept = keptOf(folders, keep);
+  const needed = await neededFiles(archive, folders, kept);
+  const unneeded = folders.flatMap(({ files }) => files).filter(({ name }) => !needed.has(name));
+  const rankOf = (name: string): number => (name.endsWith(`/${MANIFEST}`) ? 0 : name.endsWith(`/${RUNNING}`) ? 2 : 1);
+  for (const rank of isDryRun ? [] : [0, 1, 2]) {
+    const files = unneeded.filter(({ name }) => rankOf(name) === rank);
+    await inParallel(files, FILES_AT_ONCE, ({ name }) => archive.target.delete(name));
+  }
+  const deleted = folders.filter(({ id, state }) => state !== 'no-manifest' && !kept.includes(id)).map(({ id }) => id);
+  return { kept, deleted, freedBytes: totalOf(unneeded, ({ sizeBytes }) => sizeBytes) };
+}
+
+/** If the newest finished backup has lost its manifest, it counts as kept, so that the loss is reported. */
+function keptOf(folders: readonly Folder[], keep: number): string[] {
+  const finished = folders.filter(({ state }) => state !== 'unfinished');
+  const backups = finished.filter((folder) => folder.state === 'complete' || folder === finished.at(-1));
+  return backups.slice(-keep).map(({ id }) => id);
+}
+
+async function neededFiles(
+  archive: Archive,
+  folders: readonly Folder[],
+  kept: readonly string[],
+): Promise<Set<string>> {
+  const isPresent = presentIn(folders);
+  const needed = new Set<string>();
+  try {
+    for (const id of kept) {
+      needed.add(`${id}/${MANIFEST}`);
+      for (const part of partsOf((await archive.manifest(id)).shares)) {
+        if (!isPresent(part)) throw new DamagedBackup(`${archive.pathOf(part.name)} is missing or truncated`);
+        needed.add(part.name);
+      }
+    }
+  } catch (error) {
+    if (!(error instanceof DamagedBackup)) throw error;
+    throw new BackupError(`${error.message}, so nothing was deleted: make a new backup, and keep only intact ones`);
+  }
+  return needed;
+}

@@ -1,0 +1,122 @@
+/** `torc backup restore`: checks the target, sets its layouts, and writes keys, function libraries and users. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Plan } from '@torc/server/admin/backup-plan';
+import type { DatabaseStatus } from '@torc/server/status';
+import { askRing } from '../changes/ask-changes.ts';
+import { restoreLibraries, restoreUsers } from './access.ts';
+import type { Archive } from './archive.ts';
+import { BackupError } from './backup-error.ts';
+import { inParallel } from './in-parallel.ts';
+import { type Manifest, type StoredShare, totalOf } from './manifest.ts';
+import { type NodeLink, withRetries } from './node-link.ts';
+import { ShareRestore } from './share-restore.ts';
+
+const SHARES_AT_ONCE = 8;
+/** Followers count their keys a moment after a flush, so a target with keys is checked again after this pause. */
+const RECOUNT_MS = 500;
+
+export interface RestoreOptions {
+  /** Undefined for a whole restore, which includes users and function libraries. */
+  readonly databases: readonly number[] | undefined;
+  /** What happens if the target has keys. */
+  readonly existing: 'refuse' | 'keep' | 'replace';
+  readonly keepsLayouts: boolean;
+}
+
+export interface RestoreReport {
+  readonly id: string;
+  /** The keys of the backup in the restored databases, including any that were kept or have expired. */
+  readonly keys: number;
+  /** The parts of the target that differ from the backup, and were not changed. */
+  readonly kept: { layouts: readonly number[]; libraries: readonly string[]; users: readonly string[] };
+}
+
+export class Restoration {
+  /** The shares that have keys to restore. */
+  readonly shares: readonly StoredShare[];
+  readonly #link: NodeLink;
+  readonly #archive: Archive;
+  readonly #manifest: Manifest;
+  readonly #options: RestoreOptions;
+  readonly #databases: Manifest['databases'];
+
+  constructor(link: NodeLink, archive: Archive, manifest: Manifest, options: RestoreOptions) {
+    this.#link = link;
+    this.#archive = archive;
+    this.#manifest = manifest;
+    this.#options = options;
+    this.#databases = manifest.databases.filter(({ db }) => options.databases?.includes(db) ?? true);
+    this.shares = manifest.shares.filter(({ keys }) => this.#databases.some(({ db }) => db in keys));
+  }
+
+  /** Rejects if the backup must not be restored into this target. It changes nothing. */
+  async check(): Promise<Plan> {
+    let plan = await this.#link.firstPlan();
+    for (const { db, keys, conflict } of this.#databases) {
+      const found = plan.databases.find((database) => database.db === db);
+      if (keys === 0 || found?.conflict === conflict) continue;
+      const [here, there] = [conflict, found?.conflict ?? 'none'];
+      throw new BackupError(
+        `database ${db} has the conflict rule "${here}" in the backup, but "${there}" in the target: start the target with the same --bucket, or omit the database with --databases`,
+      );
+    }
+    if (this.#options.existing !== 'refuse' || this.#occupied(plan).length === 0) return plan;
+    await sleep(RECOUNT_MS);
+    plan = await this.#link.plan();
+    const occupied = this.#occupied(plan);
+    if (occupied.length === 0) return plan;
+    throw new BackupError(
+      `the target has keys in database ${occupied.join(', ')}, so nothing was restored: flush it, or use --resume to keep its keys, or --replace to overwrite them`,
+    );
+  }
+
+  /** `onDone` receives the sizes of the entries that have been dealt with. */
+  async write(onDone: (sizeBytes: number) => void): Promise<RestoreReport> {
+    const [link, { id, libraries, users }] = [this.#link, this.#manifest];
+    const { databases: chosen, existing } = this.#options;
+    const layouts = await this.#setLayouts(await this.check());
+    const plan = await withRetries(() => link.plan());
+    const databases = this.#databases.map(({ db }) => db);
+    // The target's key counts are estimates, so even a target that seems empty keeps any key that it has.
+    const job = { link, archive: this.#archive, databases, keepsExisting: existing !== 'replace', onDone };
+    const kept: RestoreReport['kept'] = { layouts, libraries: [], users: [] };
+    try {
+      await inParallel(this.shares, SHARES_AT_ONCE, (share) => new ShareRestore(job, share).run(plan));
+      if (chosen === undefined) {
+        kept.libraries = await withRetries(() => restoreLibraries(link, libraries, existing === 'replace'));
+        kept.users = await withRetries(() => restoreUsers(link, users));
+      }
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      const again = `--id ${id} ${existing === 'replace' ? '--replace' : '--resume'}`;
+      throw new BackupError(`${error.message}\nThe restore is incomplete. To continue it, repeat it with ${again}`);
+    }
+    return { id, keys: totalOf(this.#databases, ({ keys }) => keys), kept };
+  }
+
+  #occupied({ databases }: Plan): number[] {
+    return databases
+      .filter(({ db, keys }) => keys > 0 && this.#databases.some((one) => one.db === db))
+      .map(({ db }) => db);
+  }
+
+  /** Returns the databases whose layouts still differ. Only a ring has layouts, and only empty databases can change. */
+  async #setLayouts(plan: Plan): Promise<number[]> {
+    const differing = this.#databases.filter(({ db, layout }) => {
+      const present = plan.databases.find((database) => database.db === db)?.layout ?? null;
+      return layout !== null && present !== null && layout !== present;
+    });
+    const occupied = this.#occupied(plan);
+    const changing = differing.filter(({ db }) => !this.#options.keepsLayouts && !occupied.includes(db));
+    for (const layout of ['sharded', 'unsharded']) {
+      const list = changing.flatMap((one) => (one.layout === layout ? [one.db] : [])).join();
+      if (list === '') continue;
+      const result = await askRing<readonly DatabaseStatus[]>(this.#link.asked, 'TORC.DB', 'LAYOUT', list, layout);
+      if (!('refused' in result)) continue;
+      throw new BackupError(
+        `cannot make database ${list} ${layout}: ${result.message}\nTry again, or use --keep-layouts`,
+      );
+    }
+    return differing.filter((one) => !changing.includes(one)).map(({ db }) => db);
+  }
+}

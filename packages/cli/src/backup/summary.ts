@@ -1,0 +1,84 @@
+/** The description of a backup that `torc backup` prints. The field names are public. */
+import { countText, renderTable, sizeCell } from '../table.ts';
+import type { Archive } from './archive.ts';
+import { DamagedBackup } from './backup-error.ts';
+import { type Manifest, partsOf, totalOf } from './manifest.ts';
+
+export interface Summary extends Pick<Manifest, 'id' | 'base' | 'startedMs' | 'finishedMs' | 'hints' | 'unreachable'> {
+  readonly keys: number;
+  /** The uncompressed size of the keys and values. */
+  readonly dataBytes: number;
+  /** The size of the files that this backup added. */
+  readonly addedBytes: number;
+}
+
+export type Listed = ({ state: 'complete' } & Summary) | { state: 'unfinished' | 'damaged'; id: string };
+
+export function summaryOf({
+  id,
+  base,
+  startedMs,
+  finishedMs,
+  hints,
+  unreachable,
+  databases,
+  shares,
+}: Manifest): Summary {
+  const added = partsOf(shares).filter(({ name }) => name.startsWith(`${id}/`));
+  return {
+    id,
+    base,
+    startedMs,
+    finishedMs,
+    keys: totalOf(databases, ({ keys }) => keys),
+    dataBytes: totalOf(shares, ({ dataBytes }) => dataBytes),
+    addedBytes: totalOf(added, ({ sizeBytes }) => sizeBytes),
+    hints,
+    unreachable,
+  };
+}
+
+/** Lists the backups, oldest first. It reads only their manifests. */
+export async function listBackups(archive: Archive): Promise<Listed[]> {
+  const folders = await archive.folders();
+  const newest = folders.findLast(({ state }) => state !== 'unfinished');
+  const listed: Listed[] = [];
+  for (const { id, state } of folders) {
+    try {
+      if (state === 'unfinished') listed.push({ id, state });
+      else if (state === 'complete' || id === newest?.id) {
+        listed.push({ ...summaryOf(await archive.manifest(id)), state: 'complete' });
+      }
+    } catch (error) {
+      if (!(error instanceof DamagedBackup)) throw error;
+      listed.push({ id, state: 'damaged' });
+    }
+  }
+  return listed;
+}
+
+export function listText(listed: readonly Listed[]): string {
+  const rows = listed.map((one) => {
+    const summary = one.state === 'complete' ? one : undefined;
+    return {
+      ID: one.id,
+      STATE: Object.keys(summary?.hints ?? {}).length > 0 ? 'lacks hints' : one.state,
+      KEYS: summary?.keys,
+      DATA: sizeCell(summary?.dataBytes),
+      ADDED: sizeCell(summary?.addedBytes),
+      'BASED ON': summary?.base ?? '-',
+    };
+  });
+  return renderTable(rows);
+}
+
+/** Describes the acknowledged writes that a backup may lack. */
+export function hintWarnings({ hints, unreachable }: Pick<Manifest, 'hints' | 'unreachable'>): string[] {
+  return [
+    ...Object.entries(hints).map(
+      ([node, count]) =>
+        `${node} held ${countText(count, 'undelivered hint')}, which the backup may lack: see torc hints`,
+    ),
+    ...unreachable.map((node) => `${node} did not answer: if it held undelivered hints, the backup lacks them`),
+  ];
+}

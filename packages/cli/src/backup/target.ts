@@ -1,0 +1,21 @@
+/** The interface of a place that stores backups. Failures reject with a `BackupError`. */
+
+export interface StoredFile {
+  /** `folder/file`, relative to the target. */
+  readonly name: string;
+  readonly sizeBytes: number;
+  readonly modifiedMs: number;
+}
+
+export interface Target {
+  /** The target as the user named it. */
+  readonly location: string;
+  /** Lists the files in the folders whose names match. A directory that does not exist has none. */
+  list(folders: RegExp): Promise<StoredFile[]>;
+  /** Resolves to `undefined` if there is no such file. */
+  get(name: string): Promise<Uint8Array | undefined>;
+  /** Creates or replaces a file atomically, and resolves when it is durable. */
+  put(name: string, bytes: Uint8Array): Promise<void>;
+  /** Deletes a file if it exists. A later change never becomes durable before this one. */
+  delete(name: string): Promise<void>;
+}

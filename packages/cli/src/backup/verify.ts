@@ -1,0 +1,69 @@
+/**
+ * `torc backup verify`: reads a backup as a restore would. Besides the checksums of the files, it compares every entry
+ * that results from the layers with the digest that the node computed from its snapshot.
+ */
+import { CodecError } from '@torc/base/errors';
+import { PAGE } from '@torc/base/record/value-type';
+import { contentHash, type Digest, keyHash, readDigestLists } from '@torc/server/backup/digest-list';
+import type { Archive, PartSource } from './archive.ts';
+import { DamagedBackup } from './backup-error.ts';
+import { inParallel } from './in-parallel.ts';
+import { LayerReader, MAX_TAKEN } from './layer.ts';
+import { type Part, partsOf, type StoredShare } from './manifest.ts';
+
+const SHARES_AT_ONCE = 4;
+
+/** Returns a message for each missing or damaged file. `onRead` receives the sizes of the entries that were read. */
+export async function findDamage(
+  archive: Archive,
+  shares: readonly StoredShare[],
+  onRead: (sizeBytes: number) => void,
+): Promise<string[]> {
+  const found = await inParallel(shares, SHARES_AT_ONCE, async (share) => {
+    const unread = new Set(partsOf([share]));
+    const noting = {
+      pathOf: (name: string) => archive.pathOf(name),
+      read: (part: Part) => {
+        unread.delete(part);
+        return archive.read(part);
+      },
+    };
+    const problems = await problemsOf(compareWithIndex(noting, share, onRead));
+    // The comparison stops at the first damage, and does not read parts whose entries have all been dropped.
+    for (const part of unread) problems.push(...(await problemsOf(archive.read(part))));
+    return problems;
+  });
+  return found.flat();
+}
+
+async function compareWithIndex(parts: PartSource, share: StoredShare, onRead: (bytes: number) => void): Promise<void> {
+  const reader = new LayerReader(parts, share.layers);
+  const mismatch = (): Error =>
+    new DamagedBackup(`${parts.pathOf(share.index[0]?.name ?? '')} does not match the data of its partition`);
+  let [ownerHash, entryCount] = [0, 0];
+  for (const part of share.index) {
+    const digests = readDigestLists(await parts.read(part));
+    for (let at = 0; at < digests.length; ) {
+      const entries = await reader.take(Math.min(digests.length - at, MAX_TAKEN));
+      if (entries.length === 0) throw mismatch();
+      for (const { kind, key, bytes } of entries) {
+        if (kind !== PAGE) ownerHash = keyHash(key, 0, key.length);
+        if (contentHash(bytes, 0, bytes.length, ownerHash) !== (digests[at] as Digest).content) throw mismatch();
+        onRead(bytes.length);
+        at += 1;
+      }
+    }
+    entryCount += digests.length;
+  }
+  if (entryCount !== share.entryCount || (await reader.take()).length > 0) throw mismatch();
+}
+
+async function problemsOf(work: Promise<unknown>): Promise<string[]> {
+  try {
+    await work;
+    return [];
+  } catch (error) {
+    if (!(error instanceof DamagedBackup || error instanceof CodecError)) throw error;
+    return [error.message];
+  }
+}

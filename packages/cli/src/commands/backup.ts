@@ -1,0 +1,200 @@
+/** `torc backup`: creates, lists, verifies, restores and prunes backups. */
+import process from 'node:process';
+import { Argument, Command, InvalidArgumentError, Option } from 'commander';
+import { parseDatabaseList } from '@torc/server/join/database-list';
+import { Archive } from '../backup/archive.ts';
+import { BackupError } from '../backup/backup-error.ts';
+import { BackupCreation } from '../backup/create.ts';
+import { DirectoryTarget } from '../backup/directory-target.ts';
+import { type StoredShare, totalOf } from '../backup/manifest.ts';
+import { NodeLink } from '../backup/node-link.ts';
+import { prune } from '../backup/prune.ts';
+import { Restoration } from '../backup/restore.ts';
+import { hintWarnings, listBackups, listText, summaryOf } from '../backup/summary.ts';
+import type { Target } from '../backup/target.ts';
+import { findDamage } from '../backup/verify.ts';
+import { databases } from '../flags/database-list.ts';
+import { wholeIn } from '../flags/flag-values.ts';
+import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { FAILED, reportErrors } from '../keys/with-store.ts';
+import { printJson } from '../print-json.ts';
+import { countText, sizeText } from '../table.ts';
+import { teach } from '../teach.ts';
+import { showProgress } from '../work-progress.ts';
+
+interface BackupFlags extends NodeFlags {
+  readonly full: boolean;
+  readonly id?: string;
+  readonly databases?: string;
+  readonly resume: boolean;
+  readonly replace: boolean;
+  readonly keepLayouts: boolean;
+  readonly keep?: number;
+  readonly dryRun: boolean;
+}
+
+type Action = (archive: Archive, flags: BackupFlags, link: NodeLink) => Promise<number>;
+
+const ACTIONS = { create, list, verify, restore, prune: pruneOld } as const satisfies Record<string, Action>;
+
+/** The options that belong to some actions only. */
+function actionOptions(): (readonly [Option, readonly string[]])[] {
+  const flag = (name: string, about: string): Option => new Option(name, about).default(false);
+  return [
+    [flag('--full', 'copy everything, instead of the changes since the newest backup'), ['create']],
+    [new Option('--id <id>', 'the backup to use; defaults to the newest'), ['verify', 'restore']],
+    [
+      new Option('--databases <list>', 'only these, such as 0 or 1,4-6, without users and functions').argParser(
+        databases,
+      ),
+      ['restore'],
+    ],
+    [flag('--resume', 'accept a target that has keys, and keep them').conflicts('replace'), ['restore']],
+    [flag('--replace', 'accept a target that has keys, and overwrite those that the backup has'), ['restore']],
+    [flag('--keep-layouts', "do not shard or unshard the target's databases"), ['restore']],
+    [new Option('--keep <count>', 'the number of backups to keep').argParser(wholeIn(1, 1_000_000)), ['prune']],
+    [flag('--dry-run', 'only show what would be deleted'), ['prune']],
+  ];
+}
+
+export function backupCommand(): Command {
+  const command = new Command('backup')
+    .summary('create, list, verify, restore or prune backups')
+    .description(
+      'Back up a node or a ring while it serves, and restore the backup into a node or a ring of any size. A backup stores only the changes since the newest one in its location, and can be restored by itself.',
+    )
+    .addArgument(new Argument('<action>').choices(Object.keys(ACTIONS)))
+    .argument('<location>', 'a directory, or s3://bucket/prefix')
+    .option('--json', 'print the output as JSON', false);
+  const options = actionOptions();
+  for (const [option, actions] of options) {
+    option.description = `${actions.join(', ')}: ${option.description}`;
+    command.addOption(option);
+  }
+  addNodeOptions(command);
+  teach(command, {
+    examples: [
+      ['torc backup create backups', 'back up into the directory "backups"'],
+      ['torc backup list backups', 'list the backups in it'],
+      ['torc backup verify backups', 'read and check the newest'],
+      ['torc backup restore backups --resume', 'restore the keys that are missing'],
+      ['torc backup prune backups --keep 7', 'delete all but the newest seven'],
+    ],
+    notes: [
+      'S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Set AWS_REGION for Amazon S3, or AWS_ENDPOINT_URL for other storage.',
+    ],
+  });
+  return command.action((action: keyof typeof ACTIONS, location: string, flags: BackupFlags) => {
+    for (const [option, actions] of options) {
+      if (command.getOptionValueSource(option.attributeName()) !== 'cli' || actions.includes(action)) continue;
+      command.error(`error: ${option.long} applies only to torc backup ${actions.join(' and ')}`);
+    }
+    return reportErrors(() => run(ACTIONS[action], location, flags));
+  });
+}
+
+async function run(action: Action, location: string, flags: BackupFlags): Promise<number> {
+  const link = new NodeLink(flags);
+  try {
+    return await action(new Archive(await targetAt(location)), flags, link);
+  } catch (error) {
+    if (!(error instanceof BackupError)) throw error;
+    warn(error.message);
+    return FAILED;
+  } finally {
+    link.close();
+  }
+}
+
+async function targetAt(location: string): Promise<Target> {
+  if (/^s3:\/\//i.test(location)) return new (await import('../backup/s3-target.ts')).S3Target(location, process.env);
+  if (location.trim() !== '' && !/^[a-z][a-z0-9]+:\//i.test(location)) return new DirectoryTarget(location);
+  throw new InvalidArgumentError('invalid location: expected a directory, or s3://bucket/prefix');
+}
+
+async function create(archive: Archive, flags: BackupFlags, link: NodeLink): Promise<number> {
+  const line = showProgress('backing up', () => creation.progress);
+  const note = (text: string): void => line.note(`torc: ${printable(text)}`);
+  const creation: BackupCreation = new BackupCreation(link, archive, { isFull: flags.full, note });
+  const summary = summaryOf(await creation.run().finally(() => line.end()));
+  const { id, keys, dataBytes, addedBytes, hints } = summary;
+  const text = `created the backup ${id}: ${countText(keys, 'key')}, ${sizeText(dataBytes)} of data, ${sizeText(addedBytes)} added`;
+  print(flags, { ...summary, transferredBytes: link.transferredBytes }, text);
+  for (const warning of hintWarnings(summary)) warn(warning);
+  return Object.keys(hints).length > 0 ? FAILED : 0;
+}
+
+async function list(archive: Archive, flags: BackupFlags): Promise<number> {
+  const backups = await listBackups(archive);
+  print(
+    flags,
+    { backups },
+    backups.length === 0 ? `there is no backup in ${archive.target.location}` : listText(backups),
+  );
+  return backups.some(({ state }) => state === 'damaged') ? FAILED : 0;
+}
+
+async function verify(archive: Archive, flags: BackupFlags): Promise<number> {
+  const manifest = await archive.choose(flags.id);
+  const summary = summaryOf(manifest);
+  const problems = await withProgress('verifying', manifest.shares, (add) => findDamage(archive, manifest.shares, add));
+  const verdict = problems.length === 0 ? `intact: ${countText(summary.keys, 'key')}` : 'damaged';
+  print(flags, { ...summary, problems }, [...problems, `the backup ${manifest.id} is ${verdict}`].join('\n'));
+  return problems.length === 0 ? 0 : FAILED;
+}
+
+async function restore(archive: Archive, flags: BackupFlags, link: NodeLink): Promise<number> {
+  const manifest = await archive.choose(flags.id);
+  const restoration = new Restoration(link, archive, manifest, {
+    databases: flags.databases === undefined ? undefined : parseDatabaseList(flags.databases),
+    existing: flags.replace ? 'replace' : flags.resume ? 'keep' : 'refuse',
+    keepsLayouts: flags.keepLayouts,
+  });
+  const { shares } = restoration;
+  await restoration.check();
+  const problems = await withProgress('verifying', shares, (add) => findDamage(archive, shares, add));
+  if (problems.length > 0) {
+    const advice = `The backup ${manifest.id} is damaged, so nothing was restored. Choose another with --id`;
+    throw new BackupError([...problems, advice].join('\n'));
+  }
+  const report = await withProgress('restoring', shares, (add) => restoration.write(add));
+  const kept = Object.entries(report.kept).filter(([, names]) => names.length > 0);
+  const notes = kept.map(([what, names]) => `kept the target's own ${what}: ${names.join(', ')}`);
+  print(flags, report, [`restored the backup ${report.id}: ${countText(report.keys, 'key')}`, ...notes].join('\n'));
+  for (const warning of hintWarnings(manifest)) warn(warning);
+  return 0;
+}
+
+async function pruneOld(archive: Archive, flags: BackupFlags): Promise<number> {
+  const { keep, dryRun: isDryRun } = flags;
+  if (keep === undefined) throw new InvalidArgumentError('say how many backups to keep, such as --keep 7');
+  const report = await prune(archive, { keep, isDryRun, nowMs: Date.now() });
+  const verb = isDryRun ? 'would delete' : 'deleted';
+  const total = `${verb} ${sizeText(report.freedBytes)}, keeping ${countText(report.kept.length, 'backup')}`;
+  print(flags, report, [...report.deleted.map((id) => `${verb} ${id}`), total].join('\n'));
+  return 0;
+}
+
+function withProgress<T>(
+  label: string,
+  shares: readonly StoredShare[],
+  work: (add: (sizeBytes: number) => void) => Promise<T>,
+): Promise<T> {
+  const state = { doneBytes: 0, totalBytes: totalOf(shares, ({ dataBytes }) => dataBytes) };
+  const line = showProgress(label, () => state);
+  return work((sizeBytes) => (state.doneBytes += sizeBytes)).finally(() => line.end());
+}
+
+function print({ json }: BackupFlags, report: unknown, text: string): void {
+  if (json) printJson(report);
+  else process.stdout.write(`${printable(text.trimEnd())}\n`);
+}
+
+function warn(text: string): void {
+  process.stderr.write(`torc: ${printable(text)}\n`);
+}
+
+/** Names in a manifest or in a server's reply must not control the terminal. */
+function printable(text: string): string {
+  return text.replaceAll(/[^\P{Cc}\n]/gu, '?');
+}

@@ -1,0 +1,124 @@
+/** Verifies and prunes copies of a fixture: a full backup of format 1, and an incremental one on top of it. */
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { Archive, newId } from '../../src/backup/archive.ts';
+import { BackupError } from '../../src/backup/backup-error.ts';
+import { DirectoryTarget } from '../../src/backup/directory-target.ts';
+import { manifestBytes, parseManifest, partsOf, sha256Of } from '../../src/backup/manifest.ts';
+import { prune } from '../../src/backup/prune.ts';
+import { listBackups } from '../../src/backup/summary.ts';
+import { findDamage } from '../../src/backup/verify.ts';
+import { MemoryTarget } from './memory-target.ts';
+
+const fixture = new DirectoryTarget(fileURLToPath(new URL('../fixtures/backup-1', import.meta.url)));
+const files = new Map<string, Uint8Array>();
+for (const { name } of await fixture.list(/./)) files.set(name, (await fixture.get(name)) as Uint8Array);
+const [full = '', incremental = ''] = (await new Archive(fixture).folders()).map(({ id }) => id);
+const HOUR_MS = 3_600_000;
+const KEEP_ONE = { keep: 1, isDryRun: false, nowMs: HOUR_MS };
+
+function copy(): { target: MemoryTarget; archive: Archive } {
+  const target = new MemoryTarget(files);
+  return { target, archive: new Archive(target) };
+}
+
+async function problemsOf(archive: Archive, id?: string): Promise<string> {
+  try {
+    return (await findDamage(archive, (await archive.choose(id)).shares, () => {})).join('\n');
+  } catch (error) {
+    if (!(error instanceof BackupError)) throw error;
+    return error.message;
+  }
+}
+
+describe('verifying', () => {
+  test('accepts both backups', async () => {
+    const { archive } = copy();
+    assert.deepEqual([await problemsOf(archive, full), await problemsOf(archive)], ['', '']);
+    assert.equal((await archive.choose(undefined)).shares[0]?.layers.length, 2);
+  });
+
+  test('names each file that is cut, flipped or missing, in every backup that needs it', async () => {
+    assert.equal(files.size, 6);
+    for (const [id, given] of [
+      [full, full],
+      [incremental, undefined],
+    ]) {
+      const needed = [`${id}/manifest`, ...partsOf((await copy().archive.choose(id)).shares).map(({ name }) => name)];
+      for (const name of needed) {
+        const bytes = files.get(name) as Uint8Array;
+        const offsets = [0, 12, bytes.length >> 1, bytes.length - 2, bytes.length - 1];
+        const cut = offsets.map((at) => bytes.subarray(0, at));
+        const flipped = offsets.map((at) => bytes.map((byte, index) => (index === at ? byte ^ 1 : byte)));
+        for (const damaged of [...cut, ...flipped, undefined]) {
+          const { archive, target } = copy();
+          await (damaged === undefined ? target.delete(name) : target.put(name, damaged));
+          assert.match(await problemsOf(archive, given), new RegExp(`^memory/${name} is (damaged|missing)`));
+        }
+      }
+    }
+  });
+
+  test('finds intact files that do not belong together', async () => {
+    const { archive } = copy();
+    const [old, current] = [(await archive.choose(full)).shares[0], (await archive.choose(undefined)).shares[0]];
+    assert.ok(old !== undefined && current !== undefined);
+    assert.match(String(await findDamage(archive, [{ ...current, layers: old.layers }], () => {})), /does not match/);
+  });
+
+  test('never takes a backup that broke off for whole', async () => {
+    const { archive, target } = copy();
+    await target.delete(`${incremental}/manifest`);
+    await target.put(`${incremental}/running`, new Uint8Array(0));
+    assert.equal((await archive.choose(undefined)).id, full);
+    assert.match(await problemsOf(archive, incremental), /is unfinished/);
+    assert.deepEqual(
+      (await listBackups(archive)).map(({ state }) => state),
+      ['complete', 'unfinished'],
+    );
+  });
+
+  test('rejects a later format', async () => {
+    const [, json] = Buffer.from(manifestBytes(await copy().archive.choose(full)))
+      .toString()
+      .split('\n');
+    const body = `torc backup 2\n${json}\n`;
+    assert.throws(() => parseManifest(Buffer.from(`${body}sha256 ${sha256Of(Buffer.from(body))}\n`), 'm'), /version 2/);
+  });
+});
+
+describe('pruning', () => {
+  test("keeps the files that a later backup needs, and other people's files", async () => {
+    const { archive, target } = copy();
+    await target.put(`${full}/notes.txt`, new Uint8Array(1));
+    const dryRun = await prune(archive, { ...KEEP_ONE, isDryRun: true });
+    assert.equal(target.files.size, 7);
+    assert.deepEqual(await prune(archive, KEEP_ONE), dryRun);
+    assert.deepEqual([dryRun.kept, dryRun.deleted, target.files.size], [[incremental], [full], 5]);
+    assert.equal(await problemsOf(archive), '');
+    assert.deepEqual(
+      (await listBackups(archive)).map(({ id }) => id),
+      [incremental],
+    );
+  });
+
+  test('deletes nothing while a backup runs, and deletes one that was abandoned', async () => {
+    const { archive, target } = copy();
+    const id = newId(await archive.folders(), 0);
+    assert.ok(id > incremental, 'an id ascends even if the clock is behind');
+    await target.put(`${id}/running`, new Uint8Array(0));
+    await assert.rejects(prune(archive, { ...KEEP_ONE, nowMs: 1000 }), /is running/);
+    assert.equal(target.files.size, 7);
+    assert.deepEqual((await prune(archive, KEEP_ONE)).deleted, [full, id]);
+  });
+
+  test('deletes nothing if a kept backup lacks a file', async () => {
+    for (const name of [...files.keys()].filter((one) => one.startsWith(incremental))) {
+      const { archive, target } = copy();
+      await target.delete(name);
+      await assert.rejects(prune(archive, KEEP_ONE), /nothing was deleted/);
+      assert.equal(target.files.size, 5);
+    }
+  });
+});

@@ -1,0 +1,44 @@
+/** Checks that an incremental backup finds exactly the unchanged entries. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Digest, digestList } from '@torc/server/backup/digest-list';
+import { Archive } from '../../src/backup/archive.ts';
+import { BaseIndex, NOT_FOUND } from '../../src/backup/base-index.ts';
+import { MemoryTarget } from './memory-target.ts';
+
+const COUNT = 150_000;
+const PART_DIGESTS = 10_000;
+
+for (const [name, perPlace] of [
+  ['keys', 1],
+  ['the pages of one large collection', COUNT],
+] as const) {
+  test(`finds unchanged ${name} among changed, inserted and deleted ones`, async () => {
+    const old = Array.from({ length: COUNT }, (_, at): Digest => {
+      return { place: Math.floor(at / perPlace), endsKey: true, content: at, version: 7 };
+    });
+    const archive = new Archive(new MemoryTarget());
+    const parts = [];
+    for (let at = 0; at < COUNT; at += PART_DIGESTS) {
+      parts.push(await archive.write(`index/${at}`, digestList(old.slice(at, at + PART_DIGESTS))));
+    }
+    const current = old.flatMap((digest, at): [Digest, number][] => {
+      if (at % 11 === 0 || (at > 70_000 && at < 120_000)) return [];
+      if (at % 13 === 0) return [[{ ...digest, version: 8 }, NOT_FOUND]];
+      return at % 17 === 0
+        ? [
+            [{ ...digest, content: COUNT + at }, NOT_FOUND],
+            [digest, at],
+          ]
+        : [[digest, at]];
+    });
+    const index = new BaseIndex(archive, parts);
+    for (let at = 0; at < current.length; at += 7000) {
+      const batch = current.slice(at, at + 7000);
+      assert.deepEqual(
+        await index.find(batch.map(([digest]) => digest)),
+        batch.map(([, number]) => number),
+      );
+    }
+  });
+}

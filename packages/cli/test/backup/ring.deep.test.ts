@@ -1,0 +1,205 @@
+/** Backs up a ring of three under load while a node is killed, and restores it into five nodes and into one. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply, textOf } from '@torc/testkit/clients/reply-reader';
+import { Place } from '@torc/testkit/processes/running-torc';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
+import { Archive } from '../../src/backup/archive.ts';
+import { BackupCreation } from '../../src/backup/create.ts';
+import { DirectoryTarget } from '../../src/backup/directory-target.ts';
+import { NodeLink } from '../../src/backup/node-link.ts';
+import { Restoration } from '../../src/backup/restore.ts';
+import { assertSame, contentsOf, everyType, send, times } from './contents.ts';
+
+const ACCOUNTS = 12;
+const TOTAL = 1000;
+/** Moves one unit between two keys, and counts the transfer in a collection. */
+const TRANSFER = "redis.call('decr', KEYS[1]) redis.call('rpush', KEYS[3], ARGV[1]) return redis.call('incr', KEYS[2])";
+const SIBLINGS = ['--bucket', 'db2:siblings'];
+
+describe('torc backup on a ring', { timeout: 600_000 }, () => {
+  const place = new Place();
+  const store = join(place.folder, 'store');
+  let source: TorcRing;
+  /** The keys that the load does not touch. */
+  let resting: Map<string, string>;
+  /** For each account, the transfers that were acknowledged before the backup began. */
+  let acknowledged: number[];
+
+  before(async () => {
+    source = await TorcRing.start(3, undefined, '--partitions', '16', '--unsharded', '1', ...SIBLINGS);
+  });
+  after(async () => {
+    await source[Symbol.asyncDispose]();
+    await place.remove();
+  });
+
+  async function assertRestored(port: number): Promise<Map<string, string>> {
+    const contents = await contentsOf(port);
+    assertSame(new Map([...contents].filter(([key]) => !key.includes('{account'))), resting);
+    for (const [account, least] of acknowledged.entries()) {
+      const [from, to, log] = keysOf(account);
+      const replies = await send(port, ['GET', from], ['GET', to], ['LLEN', log]);
+      const [left = 0, moved = 0, logged] = replies.map((reply) => Number(textOf(reply)));
+      assert.deepEqual([left + moved, logged], [TOTAL, moved]);
+      assert.ok(moved >= least, `account ${account} has ${moved} of ${least} acknowledged transfers`);
+    }
+    return contents;
+  }
+
+  test('a backup under load survives the death of a leader whose snapshot it is reading', async () => {
+    const { port } = source.node(1);
+    const huge = times(8, () => ['RPUSH', 'huge', ...times(1000, (index) => String(index).padEnd(500, '-'))]);
+    await send(port, ...everyType(400), ['SELECT', '1'], ...everyType(400), ...huge, ['RENAME', 'hash', 'moved']);
+    await send(port, ['SELECT', '2'], ...['old', 'new'].map((value) => ['TORC.PUT', 'cart', value, 'CONTEXT', '01']));
+    resting = await contentsOf(port);
+    await send(port, ...times(ACCOUNTS, (account) => ['SET', keysOf(account)[0], String(TOTAL)]));
+
+    // The node to kill leads database 1, which takes several batches. The clients use another one.
+    const { databases } = JSON.parse((await place.sh('torc db --json', port)).text) as {
+      databases: { leader: string }[];
+    };
+    const victim = source.node(Number(databases[1]?.leader.slice(1)));
+    const entry = source.ports.find((one) => one !== victim.port) ?? 0;
+    const load = new Transfers(entry);
+    await until(
+      'every account has transfers',
+      60_000,
+      async () => load.counts.every((count) => count > 5) || undefined,
+    );
+    acknowledged = [...load.counts];
+    const link = new (class extends NodeLink {
+      override async read(...[share, words]: Parameters<NodeLink['read']>): ReturnType<NodeLink['read']> {
+        if (share.databases.includes(1) && words[5] === '2' && victim.isRunning) await victim.kill();
+        return super.read(share, words);
+      }
+    })({ host: '127.0.0.1', port: entry, credentials: {} });
+    try {
+      await new BackupCreation(link, new Archive(new DirectoryTarget(store)), {
+        isFull: false,
+        note: assert.fail,
+      }).run();
+    } finally {
+      link.close();
+      await load.stop();
+    }
+    assert.equal(victim.isRunning, false);
+  });
+
+  test('it is restored into five nodes, of which one is killed meanwhile, and into one node', async () => {
+    await using five = await TorcRing.start(5, undefined, '--partitions', '128', ...SIBLINGS);
+    const archive = new Archive(new DirectoryTarget(store));
+    let entry = five.node(1).port;
+    let unfinished = 0;
+    const options = { databases: undefined, existing: 'refuse', keepsLayouts: false } as const;
+    // The layouts are set first, so that the leader of database 1 is known, and the restore can use another node.
+    assert.equal((await place.sh('torc db unshard 1', entry)).code, 0);
+    const victim = await until('database 1 has a leader', 60_000, async () => {
+      await send(entry, ['SELECT', '1'], ['GET', 'x']);
+      const listed = JSON.parse(textOf((await send(entry, ['TORC.DB', 'LIST']))[0])) as { leader: string | null }[];
+      return five.nodes[Number(listed[1]?.leader?.slice(1)) - 1];
+    });
+    entry = five.ports.find((one) => one !== victim.port) ?? 0;
+    const link = new (class extends NodeLink {
+      override async ask(words: Parameters<NodeLink['ask']>[0]): ReturnType<NodeLink['ask']> {
+        const reply = await super.ask(words);
+        if (words[1] === 'RESTORE' && words[2] === '1' && reply !== 0 && (unfinished += 1) === 5) await victim.kill();
+        return reply;
+      }
+    })({ host: '127.0.0.1', port: entry, credentials: {} });
+    await new Restoration(link, archive, await archive.choose(undefined), options)
+      .write(() => {})
+      .finally(() => link.close());
+    assert.equal(victim.isRunning, false);
+    await five.failedOver();
+    const restored = await assertRestored(entry);
+
+    const versions = async (): Promise<string> => textOf((await send(entry, ['SELECT', '2'], ['TORC.GET', 'cart']))[1]);
+    assert.match(await versions(), /\bnew\b.*\bold\b/s);
+    await send(entry, ['SELECT', '2'], ['SET', 'cart', 'merged']);
+    assert.doesNotMatch(await versions(), /\b(new|old)\b/);
+
+    const alone = await place.node();
+    assert.match(
+      (await place.sh('torc backup restore store', alone)).err,
+      /database 2 has the conflict rule "siblings"/,
+    );
+    assert.equal((await place.sh('torc backup restore store --databases 0,1', alone)).code, 0);
+    assertSame(await assertRestored(alone), restored);
+  });
+
+  test('a ring takes the layouts of the backup', async () => {
+    await using ring = await TorcRing.start(1, undefined, '--partitions', '16', '--unsharded', '0', ...SIBLINGS);
+    const { port } = ring.node(1);
+    const { code, err } = await place.sh('torc backup restore store', port);
+    assert.equal(code, 0, err);
+    assert.match((await place.sh('torc db', port)).text, /^ *0 .* sharded.*\n *1 .* unsharded/m);
+    await assertRestored(port);
+  });
+
+  test('a leader hands out no snapshot without a majority, and undelivered hints change the exit code', async () => {
+    const [survivor, other] = source.nodes.filter(({ isRunning }) => isRunning);
+    assert.ok(survivor !== undefined && other !== undefined);
+    await source.failedOver();
+    using client = await RawClient.connect(survivor.port);
+    process.kill(other.pid, 'SIGSTOP');
+    const opened = await Promise.all(
+      times(16, (index) => client.command('TORC.BACKUP', 'OPEN', '0', String(index * 2 ** 28))),
+    );
+    process.kill(other.pid, 'SIGCONT');
+    assert.deepEqual(
+      opened.filter((reply) => !(reply instanceof ErrorReply)),
+      [],
+    );
+
+    await other.kill();
+    await until(
+      'a hint is accepted',
+      60_000,
+      async () => (await client.command('SET', 'hinted', 'x')) === 'OK' || undefined,
+    );
+    const creating = place.sh('torc backup create hinted', survivor.port);
+    // The backup writes its first file once it has given up waiting for the hint.
+    await until(
+      'the backup has begun',
+      60_000,
+      async () => (await place.sh('ls hinted/*/running')).code === 0 || undefined,
+    );
+    await other.restart();
+    const { code, text, err } = await creating;
+    assert.match(text, /^created the backup/, err);
+    assert.match(err, /held \d+ undelivered hints?, which the backup may lack/);
+    assert.equal(code, 1);
+  });
+});
+
+function keysOf(account: number): [from: string, to: string, log: string] {
+  return [`{account${account}}from`, `{account${account}}to`, `{account${account}}log`];
+}
+
+/** Runs transfers in every account until it is stopped. */
+class Transfers {
+  readonly counts = times(ACCOUNTS, () => 0);
+  readonly #running: Promise<unknown>;
+  #isStopped = false;
+
+  constructor(port: number) {
+    this.#running = Promise.all(times(ACCOUNTS, (account) => this.#transfer(port, account)));
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#running;
+  }
+
+  async #transfer(port: number, account: number): Promise<void> {
+    using client = await RawClient.connect(port);
+    while (!this.#isStopped) {
+      const reply = await client.command('EVAL', TRANSFER, '3', ...keysOf(account), 'x'.repeat(300));
+      if (typeof reply === 'number') this.counts[account] = reply;
+    }
+  }
+}

@@ -1,0 +1,173 @@
+/** Runs `torc backup` against standalone nodes. */
+import assert from 'node:assert/strict';
+import { appendFileSync, cpSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { freePorts } from '@torc/testkit/processes/free-ports';
+import { Place, type Ran } from '@torc/testkit/processes/running-torc';
+import { assertSame, contentsOf, everyType, send, times } from './contents.ts';
+
+const FIXTURE = fileURLToPath(new URL('../fixtures/backup-1', import.meta.url));
+const LIBRARY = "#!lua name=lib\nredis.register_function('greet', function() return 'grüß' end)";
+
+interface Created {
+  readonly id: string;
+  readonly dataBytes: number;
+  readonly transferredBytes: number;
+}
+
+describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
+  const place = new Place();
+  let [source, target, metricsPort] = [0, 0, 0];
+  let first: Created;
+  let original: Map<string, string>;
+
+  async function torc(line: string, port: number, code = 0): Promise<string> {
+    const ran = await place.sh(`torc backup ${line}`, port);
+    assert.equal(ran.code, code, `${line}\n${ran.text}${ran.err}`);
+    return ran.text + ran.err;
+  }
+
+  before(async () => {
+    [metricsPort = 0] = await freePorts(1);
+    [source, target] = [await place.node('--metrics-port', String(metricsPort)), await place.node()];
+    const bulk = times(2000, (index) => ['SET', `bulk:${index}`, String(index).padEnd(2000, 'x')]);
+    const huge = ['RPUSH', 'huge', ...times(4000, (index) => String(index).padEnd(400, '-'))];
+    await send(source, ...everyType(400), ...bulk, huge, ['SELECT', '1'], ...everyType(8));
+    await send(
+      source,
+      ['FUNCTION', 'LOAD', Buffer.from(LIBRARY)],
+      ['ACL', 'SETUSER', 'app', 'on', '>pw', '(~a* +get)'],
+    );
+    original = await contentsOf(source);
+    first = JSON.parse(await torc('create store --json', source)) as Created;
+  });
+  after(() => place.remove());
+
+  test('restores every type, users and functions', async () => {
+    assert.match(await torc('restore store', target), new RegExp(`: ${original.size.toLocaleString('en-US')} keys\n$`));
+    assertSame(await contentsOf(target), original);
+    assert.deepEqual(await send(target, ['ACL', 'LIST']), await send(source, ['ACL', 'LIST']));
+    assert.equal(String((await send(target, ['FCALL', 'greet', '0']))[0] as Buffer), 'grüß');
+    assert.equal(statSync(join(place.folder, 'store', first.id, 'manifest')).mode & 0o777, 0o600);
+  });
+
+  test('refuses a target with keys; --resume keeps them, and --replace overwrites them', async () => {
+    await send(
+      target,
+      ['DEL', 'hash', 'string:1'],
+      ['RPUSH', 'huge', 'new'],
+      ['SET', 'zset', 'new'],
+      ['SET', 'own', '1'],
+    );
+    await send(target, ['ACL', 'SETUSER', 'app', 'resetpass', '>new']);
+    const changed = await contentsOf(target);
+    assert.match(await torc('restore store', target, 1), /has keys in database 0, 1, so nothing was restored/);
+    assert.match(await torc('restore store --resume', target), /kept the target's own users: app/);
+    assertSame(await contentsOf(target), new Map([...original, ...changed]));
+    await torc('restore store --replace', target);
+    assertSame(await contentsOf(target), new Map([...changed, ...original]));
+  });
+
+  test('an incremental backup has changes and deletes, also after their tombstones are gone', async () => {
+    await send(source, ...times(20, (index) => ['SET', `bulk:${index * 100}`, 'changed'.repeat(300)]));
+    await send(
+      source,
+      ['DEL', 'bulk:7', 'zset'],
+      ['LSET', 'huge', '2000', 'x'],
+      ['LPOP', 'huge', '9'],
+      ['SET', 'new', '1'],
+    );
+    await send(source, ['RENAME', '{set}new', '{set}newer'], ['SET', 'expired', 'x', 'PX', '1']);
+    assert.equal((await place.sh('torc compact', source)).code, 0);
+    const second = JSON.parse(await torc('create store --json', source)) as Created;
+    assert.ok(second.transferredBytes < first.transferredBytes / 20, JSON.stringify([first, second]));
+    await send(source, ['DEL', 'string:5'], ['HDEL', 'hash', 'long']);
+    await torc('create store', source);
+
+    await send(target, ['FLUSHALL']);
+    await torc(`restore store --id ${first.id} --databases 1`, target);
+    assertSame(await contentsOf(target), new Map([...original].filter(([key]) => key.startsWith('1 '))));
+    assert.match(await torc('prune store --keep 1', 1), new RegExp(`deleted ${first.id}\ndeleted ${second.id}\n`));
+    await send(target, ['FLUSHALL']);
+    await torc('restore store', target);
+    assertSame(await contentsOf(target), await contentsOf(source));
+  });
+
+  test('names a damaged file before it writes, and a later backup does not build on a truncated one', async () => {
+    cpSync(join(place.folder, 'store'), join(place.folder, 'damaged'), { recursive: true });
+    const folder = join(place.folder, 'damaged', first.id);
+    const file = readdirSync(folder).findLast((name) => name.endsWith('.data')) ?? '';
+    appendFileSync(join(folder, file), '!');
+    await send(target, ['FLUSHALL']);
+    assert.match(await torc('restore damaged', target, 1), new RegExp(`${file} is damaged.*nothing was restored`, 's'));
+    assert.equal((await contentsOf(target)).size, 0);
+    assert.match(await torc('create damaged', source), /lacks files/);
+    await torc('verify damaged', 1);
+  });
+
+  test('restores the backup of format 1', async () => {
+    await send(target, ['FLUSHALL']);
+    await torc(`restore '${FIXTURE}' --databases 0`, target);
+    const replies = await send(
+      target,
+      ['GET', 'string:1'],
+      ['EXISTS', 'string:2'],
+      ['HLEN', 'hash'],
+      ['XLEN', 'stream'],
+    );
+    assert.equal(textOf(replies), '[changed, 0, 61, 15]');
+  });
+
+  test('invalid entries are rejected, and write nothing', async () => {
+    await send(target, ['FLUSHALL']);
+    using client = await RawClient.connect(target);
+    const valid = '00000001016b76';
+    const cases = [
+      ['09', /unknown kind/],
+      ['000000ff01', /unexpected end/],
+      ['006300000000', /unexpected end/],
+      ['0063000000', /no database 99/],
+      ['060001000100', /page is out of order/],
+      ['07000901006b', /^TRYAGAIN/],
+      ['07000001006b00000001016c76', /does not belong/],
+      ['01000001016c09', /^DAMAGED/],
+    ] as const;
+    for (const [hex, error] of cases) {
+      const reply = await client.command(
+        'TORC.BACKUP',
+        'RESTORE',
+        '0',
+        '0',
+        'REPLACE',
+        Buffer.from(valid + hex, 'hex'),
+      );
+      assert.match(textOf(reply), error, hex);
+      assert.equal(await client.command('DBSIZE'), 0, hex);
+    }
+  });
+
+  test('the commands and the user of the manual work, and the metric has the time of the backup', async () => {
+    const page = readFileSync(new URL('../../../../docs/operating/backup.md', import.meta.url), 'utf8');
+    const [backUp = '', restore = '', user = ''] = [...page.matchAll(/^```\w+\n(.*?)^```$/gms)].map(
+      ([, lines]) => lines,
+    );
+    await send(source, ['ACL', 'SETUSER', ...user.trim().split(' ').slice(1)]);
+    await send(target, ['FLUSHALL']);
+    const run = (lines: string, environment = {}): Promise<Ran> =>
+      place.sh(`set -e\n${lines.replace('7379', String(source)).replace('7380', String(target))}`, 1, environment);
+    const beganSeconds = Date.now() / 1000;
+    for (const { code, err } of [
+      await run(backUp, { TORC_USER: 'backup', TORC_PASSWORD: 'password' }),
+      await run(restore),
+    ]) {
+      assert.equal(code, 0, err);
+    }
+    const metrics = await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
+    assert.ok(Number(/^torc_last_backup_timestamp_seconds (.*)/m.exec(metrics)?.[1]) >= Math.floor(beganSeconds));
+    assert.match(metrics, /^torc_backup_snapshots 0$/m);
+  });
+});

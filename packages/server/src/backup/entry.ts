@@ -1,0 +1,84 @@
+/**
+ * The entries in which a backup holds keys (`docs/internals/formats/backup.md`). They have no timestamps, dots or node
+ * ids, so they can be written into any node or ring as new writes.
+ *
+ *     u8 kind | u8 database | varint number | varint key length | varint value length | key | value
+ *
+ * A key is one entry, except for a collection with pages: that is an `OWNER`, its `PAGE`s, and then its head.
+ */
+import { ByteReader } from '@torc/base/byte-reader';
+import { ByteWriter } from '@torc/base/byte-writer';
+import { PAGE } from '@torc/base/record/value-type';
+
+/** Begins a collection with pages. The kinds below it are the value types, including `PAGE`. */
+export const OWNER = 7;
+/** A string with several concurrent versions. */
+export const SIBLINGS = 8;
+
+export interface Entry {
+  readonly kind: number;
+  readonly db: number;
+  /** The number of a page, or the expiry of a value in ms since 1970, or 0. */
+  readonly number: number;
+  /** Empty for a page. */
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+export interface Version {
+  readonly expiresAtMs?: number;
+  readonly value: Uint8Array;
+}
+
+export const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+/** Whether an entry of this kind is the last one of its key. */
+export function endsKey(kind: number): boolean {
+  return kind !== OWNER && kind !== PAGE;
+}
+
+export function writeEntry(into: ByteWriter, { kind, db, number, key, value }: Entry): void {
+  into.u8(kind);
+  into.u8(db);
+  into.varint(number);
+  into.varint(key.length);
+  into.varint(value.length);
+  into.raw(key);
+  into.raw(value);
+}
+
+/** The result refers to the reader's bytes. Throws a `CodecError`. */
+export function readEntry(reader: ByteReader): Entry {
+  const kind = reader.u8();
+  reader.require(kind <= SIBLINGS, 'unknown kind of entry');
+  const db = reader.u8();
+  const number = reader.varint();
+  const keyBytes = reader.varint();
+  const valueBytes = reader.varint();
+  return { kind, db, number, key: reader.raw(keyBytes), value: reader.raw(valueBytes) };
+}
+
+export function readEntries(bytes: Uint8Array): Entry[] {
+  const reader = new ByteReader('backup entries', bytes);
+  const entries: Entry[] = [];
+  while (!reader.isDone) entries.push(readEntry(reader));
+  return entries;
+}
+
+/** Encodes the value of a `SIBLINGS` entry. The versions must be ordered oldest first. */
+export function siblingsValue(versions: readonly Version[]): Uint8Array {
+  const writer = new ByteWriter();
+  for (const { expiresAtMs = 0, value } of versions) {
+    writer.varint(expiresAtMs);
+    writer.varint(value.length);
+    writer.raw(value);
+  }
+  return writer.written;
+}
+
+export function readSiblings(value: Uint8Array): Version[] {
+  const reader = new ByteReader('the siblings of a backup entry', value);
+  const versions: Version[] = [];
+  while (!reader.isDone) versions.push({ expiresAtMs: reader.varint(), value: reader.raw(reader.varint()) });
+  return versions;
+}

@@ -1,0 +1,110 @@
+/**
+ * The snapshots that backups are reading. A snapshot pins tables and memtables, and its client may be connected to
+ * another member, so it is freed on request, or when it has been idle for too long.
+ */
+import type { Clock, Timer } from '@torc/base/ports/clock';
+import { CommandAborted } from '@torc/commands/errors';
+import type { TorcNode } from '@torc/node/node';
+import type { Snapshot } from '@torc/storage/read/snapshot';
+import { type Batch, BatchReader } from './batch-reader.ts';
+import type { Share } from './share.ts';
+
+/** These limits are published in `docs/reference/limits.md`. */
+export const BACKUP_IDLE_MS = 60_000;
+export const MAX_SNAPSHOTS = 32;
+
+/** The error with which a node asks a backup or a restore to repeat its current share. */
+export const TRY_AGAIN = 'TRYAGAIN';
+
+export class OpenSnapshots {
+  readonly #node: TorcNode;
+  readonly #clock: Clock;
+  readonly #open = new Map<string, OpenSnapshot>();
+  #isStopped = false;
+
+  constructor(node: TorcNode, clock: Clock) {
+    this.#node = node;
+    this.#clock = clock;
+  }
+
+  get count(): number {
+    return this.#open.size;
+  }
+
+  /** Takes a snapshot, which may include writes that are not committed yet. `id` must never be used again. */
+  open(id: string, share: Share): void {
+    if (this.#isStopped) throw new CommandAborted(`${TRY_AGAIN} the node is stopping`);
+    if (this.#open.size >= MAX_SNAPSHOTS) throw new CommandAborted(`${TRY_AGAIN} too many backups are running`);
+    const snapshot = new OpenSnapshot(this.#node, share);
+    this.#open.set(id, snapshot);
+    this.#keep(id, snapshot);
+  }
+
+  /** Returns the batch with this number, which must be that of the previous call or the next one. */
+  batch(id: string, number: number): Promise<Batch> {
+    const snapshot = this.#open.get(id);
+    const batch = snapshot?.batch(number);
+    if (snapshot === undefined || batch === undefined) {
+      return Promise.reject(new CommandAborted(`${TRY_AGAIN} the snapshot has expired, or its partition has moved`));
+    }
+    this.#keep(id, snapshot);
+    return batch;
+  }
+
+  close(id: string): void {
+    this.#open.get(id)?.close();
+    this.#open.delete(id);
+  }
+
+  /** Frees all snapshots. Peers may still forward commands, so further ones are rejected. */
+  stop(): void {
+    this.#isStopped = true;
+    for (const id of this.#open.keys()) this.close(id);
+  }
+
+  #keep(id: string, snapshot: OpenSnapshot): void {
+    snapshot.timer?.cancel();
+    snapshot.timer = this.#clock.setTimer(BACKUP_IDLE_MS, () => this.close(id));
+  }
+}
+
+/** Reads one batch ahead of its client, and keeps the current one for repeated requests. */
+class OpenSnapshot {
+  timer: Timer | undefined;
+  readonly #node: TorcNode;
+  readonly #snapshot: Snapshot;
+  readonly #batches: AsyncGenerator<Batch, void, void>;
+  #number = -1;
+  #current: Promise<Batch> | undefined;
+  #next: Promise<Batch> | undefined;
+
+  constructor(node: TorcNode, share: Share) {
+    this.#node = node;
+    this.#snapshot = node.engine.snapshots.take();
+    this.#batches = new BatchReader(node, this.#snapshot).batches(share);
+  }
+
+  batch(number: number): Promise<Batch> | undefined {
+    if (number === this.#number + 1) {
+      this.#number = number;
+      this.#current = this.#next ?? this.#read();
+      this.#next = this.#read();
+    }
+    return number === this.#number ? this.#current : undefined;
+  }
+
+  /** The snapshot stays pinned until a read that is under way has ended. */
+  close(): void {
+    this.timer?.cancel();
+    void this.#node.whileOpen(Promise.allSettled([this.#next]).then(() => this.#snapshot.close()));
+  }
+
+  /** `whileOpen` also observes a failure, so a batch that is never requested causes no unhandled rejection. */
+  #read(): Promise<Batch> {
+    const read = this.#batches.next().then(({ done, value }) => {
+      if (done === true) throw new CommandAborted(`${TRY_AGAIN} the snapshot has no further batch`);
+      return value;
+    });
+    return this.#node.whileOpen(read);
+  }
+}

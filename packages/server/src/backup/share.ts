@@ -1,0 +1,29 @@
+/**
+ * The units in which a backup is taken. A *share* is one partition of a ring, or all of a standalone node. No
+ * transaction or script spans two shares, so one snapshot of each share never has half of one.
+ */
+import type { TorcNode } from '@torc/node/node';
+import { POSITIONS } from './digest-list.ts';
+
+export interface Share {
+  readonly databases: readonly number[];
+  /** The first and the last ring position. */
+  readonly first: number;
+  readonly last: number;
+}
+
+/** `partition` is ignored on a standalone node. The share of an unused partition has no databases. */
+export function shareOf({ buckets, member }: TorcNode, partition: number): Share {
+  if (member === undefined) return { databases: buckets.map(({ db }) => db), first: 0, last: POSITIONS - 1 };
+  const { partitions } = member.leaders;
+  const { bits, index } = partitions.shareOf(partition);
+  const width = POSITIONS / 2 ** bits;
+  const first = index * width;
+  const databases = partitions.databases.filter((db) => partitions.at(db, first) === partition);
+  return { databases: databases.sort((a, b) => a - b), first, last: first + width - 1 };
+}
+
+/** Equal shares have equal names. */
+export function shareName({ databases, first, last }: Share): string {
+  return `${databases.join()}:${first}-${last}`;
+}

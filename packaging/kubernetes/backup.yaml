@@ -1,0 +1,64 @@
+# Backs up the ring of torc.yaml to S3 every night, verifies the backup, and keeps the newest seven. It needs a secret
+# with these variables; add AWS_ENDPOINT_URL for storage other than Amazon S3:
+#
+#   kubectl create secret generic torc-backup --from-env-file=backup.env
+#
+#   LOCATION=s3://bucket/torc
+#   TORC_USER=backup
+#   TORC_PASSWORD=...
+#   AWS_REGION=...
+#   AWS_ACCESS_KEY_ID=...
+#   AWS_SECRET_ACCESS_KEY=...
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: torc-backup
+spec:
+  schedule: 0 2 * * *
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      # A retry would add a backup, and push an older day's out of the seven.
+      backoffLimit: 0
+      template:
+        metadata:
+          labels: { app.kubernetes.io/name: torc-backup }
+        spec:
+          restartPolicy: Never
+          automountServiceAccountToken: false
+          # The links of the Service `torc` would set TORC_PORT to a URL.
+          enableServiceLinks: false
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 1000
+            runAsGroup: 1000
+            seccompProfile: { type: RuntimeDefault }
+          containers:
+            - name: backup
+              image: registry.example.com/torc:0.1.0
+              command:
+                - sh
+                - -ec
+                - |
+                  torc backup create "$LOCATION"
+                  torc backup verify "$LOCATION"
+                  torc backup prune "$LOCATION" --keep 7
+              env:
+                - { name: TORC_URL, value: 'rediss://torc:7379' }
+                - { name: TORC_TLS_CA, value: /etc/torc/ca.crt }
+              envFrom:
+                - secretRef: { name: torc-backup }
+              resources:
+                requests: { cpu: 500m, memory: 512Mi }
+                limits: { memory: 1Gi }
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: { drop: [ALL] }
+              volumeMounts:
+                - { name: ca, mountPath: /etc/torc, readOnly: true }
+          volumes:
+            - name: ca
+              secret:
+                secretName: torc
+                items: [{ key: ca.crt, path: ca.crt }]
