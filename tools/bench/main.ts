@@ -16,6 +16,8 @@ import { benchFailover } from './failover/failover.ts';
 import { failoverHelp, parseFailoverOptions } from './failover/options.ts';
 import { benchGrow } from './grow/grow.ts';
 import { growHelp, parseGrowOptions } from './grow/options.ts';
+import { benchImport } from './import/import.ts';
+import { importHelp, parseImportOptions } from './import/options.ts';
 import { benchOpen } from './open/open.ts';
 import { openHelp, parseOpenOptions } from './open/options.ts';
 import { overloadHelp, parseOverloadOptions } from './overload/options.ts';
@@ -49,6 +51,7 @@ const help = `npm run bench -- NAME [options]
   script    a rate limiter's Lua script on one node and on a ring, beside Redis
   collections  hashes, lists, sets, sorted sets and streams on one node, beside Redis
   queue     BullMQ's jobs a second on one node and on a ring, beside Redis
+  import    torc import into a ring, beside redis-cli --pipe
   scale     messages and syncs for a SET in simulated rings of 9, 30 and 100 nodes
   profile   where a node and a ring spend their processor time
   backup    a full backup beside cp, and the size of an incremental one
@@ -80,6 +83,7 @@ const benches: Readonly<Record<string, (args: readonly string[]) => Promise<void
   script: (args) => run(parseScriptOptions(args), scriptHelp, benchScript),
   collections: (args) => run(parseCollectionsOptions(args), collectionsHelp, benchCollections),
   queue: (args) => run(parseQueueOptions(args), queueHelp, benchQueue),
+  import: (args) => run(parseImportOptions(args), importHelp, benchImport),
   scale: (args) => run(parseScaleOptions(args), scaleHelp, benchScale),
   profile: (args) => run(parseProfileOptions(args), profileHelp, benchProfile),
   backup: (args) => run(parseBackupOptions(args), backupHelp, benchBackup),

@@ -34,6 +34,14 @@ export const EXIT_CODES: readonly ExitRow[] = [
     commands: ['export'],
     means: ['the file has everything', 'the file lacks the data that was named, or was not written', NOT_ASKED],
   },
+  {
+    commands: ['import'],
+    means: [
+      'everything was imported, would fit, or is equal',
+      'some data was skipped or differs, or the import failed',
+      'invalid usage, or the source or the target was not reachable',
+    ],
+  },
   { commands: ['info'], means: ['success', 'unknown section', NOT_ASKED] },
   {
     commands: ['autoscale'],

@@ -56,6 +56,7 @@ const ENTRIES: readonly Entry[] = [
   { name: 'explain', group: KEYS, load: async () => (await import('./commands/explain.ts')).explainCommand() },
   { name: 'export', group: DATA, load: async () => (await import('./commands/export.ts')).exportCommand() },
   { name: 'backup', group: DATA, load: async () => (await import('./commands/backup.ts')).backupCommand() },
+  { name: 'import', group: DATA, load: async () => (await import('./commands/import.ts')).importCommand() },
   { name: 'inspect', group: DIRECTORIES, load: async () => (await import('./commands/inspect.ts')).inspectCommand() },
   { name: 'fsck', group: DIRECTORIES, load: async () => (await import('./commands/fsck.ts')).fsckCommand() },
   { name: 'bench', group: TOOLS, load: async () => (await import('./commands/bench.ts')).benchCommand() },

@@ -80,7 +80,8 @@ export function requireUsable(tls: TlsOptions): SecureContext {
   }
 }
 
-function secured({ host = '', port, lookup }: TcpSocketConnectOpts, tls: TlsOptions): Socket {
+/** Opens a TLS connection, and verifies the server's certificate. */
+export function secured({ host = '', port, lookup }: TcpSocketConnectOpts, tls: TlsOptions): Socket {
   const name = tls.serverName ?? host;
   return connectTls({
     host,
@@ -97,7 +98,7 @@ function secured({ host = '', port, lookup }: TcpSocketConnectOpts, tls: TlsOpti
  * Returns a readable message. OpenSSL's own messages mention its source files, and the error for a host name with
  * several addresses has an empty message.
  */
-function problemOf(error: Error): string {
+export function problemOf(error: Error): string {
   if ('library' in error && 'reason' in error) return `TLS: ${String(error.reason)}`;
   return error instanceof AggregateError ? (error.errors as Error[]).map(problemOf).join(', ') : error.message;
 }

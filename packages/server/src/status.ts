@@ -42,6 +42,8 @@ export interface Status {
   readonly residentBytes: number;
   /** Disk space used by the data directory, including the log. Older releases omit it. */
   readonly diskBytes?: number;
+  /** The limit on a value or element. Older releases omit it. */
+  readonly maxValueBytes?: number;
   readonly engine: EngineStatus;
   /** The time of the clock used for expiry, in ms since 1970. Older releases omit it. */
   readonly timeMs?: number;

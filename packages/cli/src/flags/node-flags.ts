@@ -94,6 +94,6 @@ function urlOf(text: string | undefined, isFlag: boolean): RedisUrl | undefined 
   );
 }
 
-function pemIn(path: string | undefined): string | undefined {
+export function pemIn(path: string | undefined): string | undefined {
   return path === undefined ? undefined : decodedText(readTextFile(path, MAX_PEM_BYTES));
 }

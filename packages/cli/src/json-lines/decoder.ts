@@ -1,7 +1,15 @@
 /** Reads JSON Lines, in the format of `docs/reference/json-lines.md`, into the events that an RDB file would give. */
 import { CodecError } from '@torc/base/errors';
 import { compareEntryIds, ZERO_ENTRY_ID } from '@torc/rdb/entry-id';
-import type { CollectionType, ContentEvent, EntryId, PendingEntry, RdbEvent, RdbKey, StreamEntry } from '@torc/rdb/events';
+import type {
+  CollectionType,
+  ContentEvent,
+  EntryId,
+  PendingEntry,
+  RdbEvent,
+  RdbKey,
+  StreamEntry,
+} from '@torc/rdb/events';
 import { LineSplitter } from './lines.ts';
 import {
   arrayOf,
@@ -87,7 +95,9 @@ export class JsonLinesDecoder {
     this.#open = isLast ? undefined : open;
     if (flagOf(record['incomplete'], '"incomplete"')) {
       this.#open = undefined;
-      return yield { kind: 'skipped', key: open.key, reason: 'too-large', detail: 'a value whose export is incomplete' };
+      const detail = 'a value whose export is incomplete';
+      yield { kind: 'skipped', key: open.key, reason: 'too-large', detail };
+      return;
     }
     if (type === 'stream') yield* streamContent(record, open, isLast);
     else yield* plainContent(record['value'], type);
@@ -198,7 +208,8 @@ function entryOf(value: unknown, open: OpenKey): StreamEntry {
 }
 
 function stateOf(value: unknown, { lastId, entryCount }: OpenKey): ContentEvent {
-  if (value === undefined) return { kind: 'stream-state', lastId, maxDeletedId: ZERO_ENTRY_ID, entriesAdded: entryCount };
+  if (value === undefined)
+    return { kind: 'stream-state', lastId, maxDeletedId: ZERO_ENTRY_ID, entriesAdded: entryCount };
   const state = objectOf(value, '"state"', ['lastId', 'maxDeletedId', 'entriesAdded']);
   return {
     kind: 'stream-state',

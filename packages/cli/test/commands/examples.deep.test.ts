@@ -44,7 +44,7 @@ describe('the examples of', { timeout: 480_000 }, async () => {
     mkdirSync(join(place.folder, 'notes'));
     await place.start(/^torc ready/m, 'start', '--port', '0', '--data', 'data/node-1').then((node) => node.stop());
     const made = await place.sh(
-      'torc put greeting hello && torc put user:1:name x && torc put tmp:1 x && torc put code 42',
+      'torc put greeting hello && torc put user:1:name x && torc put tmp:1 x && torc put code 42 && torc export dump.rdb',
       port,
     );
     assert.equal(made.code, 0, made.err);

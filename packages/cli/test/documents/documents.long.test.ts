@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { root } from '../../../../tools/root.ts';
 import { freeRow } from '@torc/testkit/processes/free-ports';
+import { RedisProcess } from '@torc/testkit/processes/redis-process';
 import { Place } from '@torc/testkit/processes/running-torc';
 import { Serving } from './serving.ts';
 import { commandsOf, exchangeOf, linesOf, printedBlocks, type PrintedBlock, type PrintedCommand } from './printed.ts';
@@ -32,6 +33,7 @@ const SERVES = /^(npm start|npm run torc -- (dev|start)|torc (start|dev)(?!.*--(
 
 /** Commands that may exit with 1, because a node was killed or because there is no output to match yet. */
 const MAY_FAIL = /torc( --)? status|grep torc_errors_total/;
+const IMPORTS_REDIS = ' import redis://localhost:6379';
 const PEER_OFFSET = 10_000;
 
 /** The blocks of this page are the steps of one session: the nodes that one block starts serve the following blocks. */
@@ -67,7 +69,8 @@ describe('documents', { timeout: 900_000 }, () => {
 
   for (const block of blocks.filter((one) => !isInTutorial(one))) {
     const commands = commandsOf(block).filter(({ command }) => !NOT_RUN.some(([one]) => one.test(command)));
-    if (commands.length > 0) test(block.at, () => runCommands(commands));
+    const run = commands.some(({ command }) => command.includes(IMPORTS_REDIS)) ? runImports : runCommands;
+    if (commands.length > 0) test(block.at, () => run(commands));
     if (block.language === 'js') test(block.at, () => runProgram(block));
     if (block.language === 'redis') test(block.at, () => runExchange(block));
   }
@@ -79,6 +82,19 @@ describe('documents', { timeout: 900_000 }, () => {
     // redis-cli adds a line with the duration of a slow command.
     const lines = text.split('\n').filter((line) => line !== '' && !/^\([\d.]+s\)$/.test(line));
     assert.deepEqual(lines, replies, err);
+  }
+
+  /** Gives the commands their own Redis with one key, and an empty node. */
+  async function runImports(commands: readonly PrintedCommand[]): Promise<void> {
+    await using redis = await RedisProcess.start('--repl-diskless-sync-delay', '0');
+    const port = await place.node();
+    await place.sh(`redis-cli -p ${redis.port} set moved yes`);
+    for (const { command } of commands) {
+      const line = here(command, port).replace('localhost:6379', `127.0.0.1:${redis.port}`);
+      const { code, text, err } = await place.sh(line, port);
+      assert.equal(code, 0, `${line}\n${text}${err}`);
+      assert.match(text, /^(imported|would import) 1 key /m);
+    }
   }
 
   async function runProgram(block: PrintedBlock): Promise<void> {

@@ -46,8 +46,11 @@ export class SlotTable {
 
   /** Returns the addresses of a key's replicas, the leader first. Empty if the table does not cover the key's slot. */
   replicasOf(key: Uint8Array): readonly string[] {
-    const place = this.#slots[slotOf(positionOf(key, 0, key.length))] ?? -1;
-    return this.#replicas[place] ?? [];
+    return this.replicasAt(slotOf(positionOf(key, 0, key.length)));
+  }
+
+  replicasAt(slot: number): readonly string[] {
+    return this.#replicas[this.#slots[slot] ?? -1] ?? [];
   }
 }
 

@@ -22,6 +22,7 @@ export function statusOf(node: TorcNode, info: ServerInfo, host: RingHost | unde
     connections: info.connections(),
     residentBytes: info.residentBytes(),
     diskBytes: info.diskBytes(),
+    maxValueBytes: node.limits.valueBytes,
     engine: {
       keys: [...keysByDb.values()].reduce((sum, keys) => sum + keys, 0),
       tables: engine.tables,

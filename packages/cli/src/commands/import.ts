@@ -1,0 +1,146 @@
+/** `torc import`: loads keys from an RDB file, JSON Lines, or a live Redis, Valkey or Redis Cluster. */
+import process from 'node:process';
+import { CodecError } from '@torc/base/errors';
+import { AskError } from '@torc/server/net/ask-server';
+import { DEFAULT_VALUE_BYTES } from '@torc/server/serve-defaults';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { askStatus } from '../ask-node.ts';
+import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { DatabaseMap, parseMoves, parseSourceDatabases } from '../import/database-map.ts';
+import { ImportError, safeText } from '../import/import-error.ts';
+import { ImportRun } from '../import/import-run.ts';
+import { summaryText, verificationText } from '../import/import-text.ts';
+import { FileSource } from '../import/source/file-source.ts';
+import type { Server } from '../import/source/server-connection.ts';
+import { ServerSource } from '../import/source/server-source.ts';
+import { addSourceOptions, serverOf, type SourceFlags } from '../import/source/source-flags.ts';
+import type { Source } from '../import/source/source.ts';
+import type { Summary } from '../import/tally.ts';
+import { Target } from '../import/target/target.ts';
+import { FAILED, reportErrors } from '../keys/with-store.ts';
+import { printJson } from '../print-json.ts';
+import { teach } from '../teach.ts';
+
+interface ImportFlags extends NodeFlags, SourceFlags {
+  readonly follow: boolean;
+  readonly dryRun: boolean;
+  readonly verify: boolean;
+  readonly replace: boolean;
+  readonly map?: ReadonlyMap<number, number>;
+  readonly only?: readonly number[];
+  /** The database in the target's URL. */
+  readonly db?: number;
+}
+
+export function importCommand(): Command {
+  const follow = new Option('--follow', "then apply the server's changes as its replica, until Ctrl-C").default(false);
+  const command = new Command('import')
+    .summary('load keys from Redis, an RDB file or JSON Lines')
+    .description(
+      'Load keys, expiries and function libraries from an RDB file, from JSON Lines, or from a running Redis, Valkey or Redis Cluster. Whatever Torc cannot hold is named on standard error.',
+    )
+    .argument(
+      '<source>',
+      'a file, which may be gzipped; - for standard input; or redis://user@host:port (rediss:// for TLS)',
+    )
+    .addOption(follow.conflicts(['dryRun', 'replace']))
+    .option('--dry-run', 'write nothing; report the keys, and what would not fit', false)
+    .option('--verify', 'then read the source again, and compare; with --dry-run, only compare', false)
+    .option('--replace', 'accept databases that have keys, and overwrite keys of the same name', false)
+    .option('--map <from:to,...>', 'import databases under other numbers, such as 0:1', parseMoves)
+    .option(
+      '--only <db,...>',
+      "import only these databases of the source; defaults to the URL's, or all",
+      parseSourceDatabases,
+    )
+    .option('--json', 'print the output as JSON', false);
+  addSourceOptions(command);
+  addNodeOptions(command);
+  teach(command, {
+    examples: [
+      ['torc import dump.rdb --dry-run', 'see what the file has, and what would not fit'],
+      ['torc import dump.rdb --map 0:1 --verify', 'load database 0 into database 1, and compare'],
+      [`echo '{"key":"colour","value":"blue"}' | torc import - --replace`, ''],
+    ],
+    notes: ['To move a running server with little downtime: torc import redis://host:6379 --follow.'],
+  });
+  return command.action((source: string, flags: ImportFlags) => reportErrors(() => runImport(source, flags)));
+}
+
+async function runImport(text: string, flags: ImportFlags): Promise<number> {
+  if ((flags.db ?? 0) !== 0) {
+    throw new InvalidArgumentError(`the target's URL names a database: leave it out, and use --map 0:${flags.db}`);
+  }
+  const server = serverOf(text, flags);
+  const source = server === undefined ? fileOf(text, flags) : await sourceAt(server, flags);
+  const maxValueBytes = await valueLimitOf(flags);
+  const target = maxValueBytes === undefined ? undefined : new Target(flags);
+  const map = new DatabaseMap(
+    flags.map ?? new Map(),
+    flags.only ?? (server?.db === undefined ? undefined : [server.db]),
+  );
+  const run = new ImportRun({ map, maxValueBytes: maxValueBytes ?? DEFAULT_VALUE_BYTES, replace: flags.replace });
+  try {
+    return await runPasses(run, source, target, flags.follow ? server : undefined, flags);
+  } catch (error) {
+    if (!(error instanceof ImportError || error instanceof CodecError)) throw error;
+    const message = safeText(error.message);
+    process.stderr.write(`torc: ${message}\n`);
+    if (!flags.dryRun && run.tally.keys > 0)
+      process.stderr.write('torc: the keys imported so far remain in the target\n');
+    if (flags.json) printJson({ error: message, dryRun: flags.dryRun, ...run.tally.summary() });
+    return FAILED;
+  } finally {
+    target?.close();
+  }
+}
+
+async function runPasses(
+  run: ImportRun,
+  source: Source,
+  target: Target | undefined,
+  followed: Server | undefined,
+  { dryRun, verify, json }: ImportFlags,
+): Promise<number> {
+  let summary: Summary | undefined;
+  if (target !== undefined && !dryRun) {
+    summary = await (followed === undefined ? run.import(source, target) : run.follow(followed, target));
+  } else if (!verify) summary = await run.dryRun(source, target);
+  if (summary !== undefined && !json) process.stdout.write(summaryText(summary, dryRun));
+  const verification = verify && target !== undefined ? await run.verify(source, target) : undefined;
+  if (json) printJson({ dryRun, ...summary, verification });
+  else if (verification !== undefined) process.stdout.write(verificationText(verification));
+  return (summary?.problemCount ?? 0) + (verification?.problemCount ?? 0) === 0 ? 0 : FAILED;
+}
+
+function fileOf(path: string, { follow, verify, dryRun }: ImportFlags): Source {
+  const file = new FileSource(path);
+  if (follow) throw new InvalidArgumentError('--follow needs a server as its source, such as redis://host:6379');
+  if (verify && !dryRun && !file.isRereadable) {
+    throw new InvalidArgumentError('a pipe cannot be read twice: import it first, and then use --verify --dry-run');
+  }
+  return file;
+}
+
+async function sourceAt(server: Server, { follow }: ImportFlags): Promise<Source> {
+  const source = await ServerSource.open(server).catch((error: unknown) => {
+    throw error instanceof ImportError ? new AskError(error.message) : error;
+  });
+  if (follow && source.isCluster) {
+    throw new InvalidArgumentError(
+      '--follow needs a single server: stop the writes to the cluster, and import without it',
+    );
+  }
+  return source;
+}
+
+/** Returns `undefined` if a dry run cannot reach the target. */
+async function valueLimitOf(flags: ImportFlags): Promise<number | undefined> {
+  try {
+    return (await askStatus(flags)).maxValueBytes ?? DEFAULT_VALUE_BYTES;
+  } catch (error) {
+    if (!(error instanceof AskError) || !flags.dryRun || flags.verify) throw error;
+    process.stderr.write(`note: ${error.message}, so the dry run assumes the default limits\n`);
+    return undefined;
+  }
+}

@@ -1,0 +1,215 @@
+/**
+ * Applies the commands of the replication stream to the target, each exactly once.
+ *
+ * 1. A replayed command is never sent twice. If it fails or its outcome is unknown, its keys become *stale*, and so do
+ *    the keys of later commands that also use a stale key. Stale keys are copied from the source.
+ * 2. A copy is newer than the stream's position, so its key is *ahead* until the stream reaches the copy's offset.
+ *    Commands on a key that is ahead are already part of the copy, and are not replayed.
+ *
+ * Transactions and scripts arrive as their single commands, and are not atomic in the target.
+ */
+import { ErrorReply } from '@torc/wire/resp/reply';
+import { DATABASE_COUNT, type DatabaseMap } from '../database-map.ts';
+import { ImportError } from '../import-error.ts';
+import type { KeyFilter } from '../key-filter.ts';
+import type { KeyWriter } from '../key-writer.ts';
+import type { Tally } from '../tally.ts';
+import { RequestPump } from '../target/request-pump.ts';
+import type { TargetDatabases } from '../target/target-databases.ts';
+import type { Target } from '../target/target.ts';
+import { type Change, planChanges, type SourceKey, wordOf } from './change-plan.ts';
+import { KeyDumps } from './key-dumps.ts';
+import type { SourceControl } from './source-control.ts';
+
+/** The parts of the import that loaded the snapshot. */
+export interface Destination {
+  readonly target: Target;
+  readonly map: DatabaseMap;
+  readonly databases: TargetDatabases;
+  readonly filter: KeyFilter;
+  readonly writer: KeyWriter;
+  readonly tally: Tally;
+}
+
+interface Outcome {
+  readonly change: Change;
+  isApplied: boolean;
+}
+
+const WITHOUT_DATA = new Set(['PING', 'REPLCONF', 'MULTI', 'EXEC', 'PUBLISH', 'SPUBLISH', 'SCRIPT']);
+const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
+  ['SWAPDB', 'the source ran SWAPDB'],
+  ['EVAL', 'the source replicates whole scripts; set lua-replicate-commands to yes'],
+  ['EVALSHA', 'the source replicates whole scripts; set lua-replicate-commands to yes'],
+]);
+/** The source also deletes on its own, when keys and fields expire. */
+const DELETIONS = new Set(['DEL', 'UNLINK', 'HDEL']);
+/** A longer argument would make the target close the connection. */
+const MAX_REPLAYED_ARGUMENT_BYTES = 16 * 1024 * 1024;
+const KEYS_PER_DUMP = 128;
+const MAX_AHEAD_BYTES = 16 * 1024 * 1024;
+const AHEAD_ENTRY_BYTES = 64;
+
+export class ChangeApplier {
+  /** The commands with data that have been received, and those among them that are not deletions. */
+  changeCount = 0;
+  writeCount = 0;
+  readonly #to: Destination;
+  readonly #source: SourceControl;
+  readonly #rdbHeader: string;
+  readonly #pump: RequestPump<Outcome>;
+  #db: number;
+  #outcomes: Outcome[] = [];
+  /** The offset of the latest copy of each key that is ahead, in ascending order. */
+  readonly #ahead = new Map<string, number>();
+  #aheadBytes = 0;
+  #latestCopyOffset = 0;
+  /** Up to this offset any key may be ahead, so nothing is replayed. */
+  #copyOnlyUntil = 0;
+  /** Problems that would otherwise be reported for each command. */
+  readonly #reported = new Set<string>();
+
+  constructor(to: Destination, source: SourceControl, rdbHeader: string, db: number) {
+    this.#to = to;
+    this.#source = source;
+    this.#rdbHeader = rdbHeader;
+    this.#db = db;
+    this.#pump = new RequestPump(to.target, {
+      settle(outcome, reply, errors) {
+        outcome.isApplied =
+          errors.length === 0 && reply !== null && !(outcome.change.needsEffect === true && reply === 0);
+      },
+      abandon() {},
+    });
+  }
+
+  /** `offset` is that of the command's end. The command has been applied only after the next `settle`. */
+  async accept(args: readonly Uint8Array[], offset: number): Promise<void> {
+    const name = wordOf(args[0]);
+    if (name === 'SELECT') this.#db = Number(wordOf(args[1]));
+    if (name === 'SELECT' || WITHOUT_DATA.has(name)) return;
+    const unsupported = UNSUPPORTED.get(name);
+    if (unsupported !== undefined) throw new ImportError(`${unsupported}: empty the target, and start again`);
+    this.changeCount += 1;
+    if (!DELETIONS.has(name)) this.writeCount += 1;
+    if (name === 'FUNCTION') return this.#changeLibraries(args);
+    if (name === 'FLUSHDB' || name === 'FLUSHALL') return this.#flush(name, offset);
+    for (const change of planChanges(name, args, this.#db) ?? (await this.#planByAsking(name, args))) {
+      await this.#queue(change, offset);
+    }
+  }
+
+  /** Resolves when the target has all accepted commands. `offset` is that of the last one. */
+  async settle(offset: number): Promise<void> {
+    await this.#pump.drain();
+    const stale = new Map<string, SourceKey>();
+    for (const { change, isApplied } of this.#outcomes) {
+      if (isApplied && (stale.size === 0 || !change.keys.some((key) => stale.has(idOf(key))))) continue;
+      for (const key of change.keys) stale.set(idOf(key), key);
+    }
+    this.#outcomes = [];
+    const keys = [...stale.values()];
+    for (let at = 0; at < keys.length; at += KEYS_PER_DUMP) await this.#copy(keys.slice(at, at + KEYS_PER_DUMP));
+    for (const [id, copyOffset] of this.#ahead) {
+      if (copyOffset > offset) break;
+      this.#forget(id);
+    }
+    if (this.#aheadBytes > MAX_AHEAD_BYTES) this.#forgetAll();
+  }
+
+  async #planByAsking(name: string, args: readonly Uint8Array[]): Promise<readonly Change[]> {
+    const names = await this.#source.run((connection) => connection.attempt('COMMAND', 'GETKEYS', ...args));
+    if (Array.isArray(names)) return [{ keys: (names as Uint8Array[]).map((key) => ({ db: this.#db, name: key })) }];
+    this.#reportOnce(`skipped the command ${name}, because the source does not name its keys`);
+    return [];
+  }
+
+  async #queue(planned: Change, offset: number): Promise<void> {
+    const keys = planned.keys.filter(({ db }) => this.#targetOf(db) !== undefined);
+    const aheadCount = this.#ahead.size === 0 ? 0 : keys.filter((key) => this.#isAhead(key, offset)).length;
+    const [first] = keys;
+    if (first === undefined || aheadCount === keys.length) return;
+    const outcome = { change: { ...planned, keys }, isApplied: false };
+    this.#outcomes.push(outcome);
+    const { words } = planned;
+    if (words === undefined || aheadCount > 0 || offset <= this.#copyOnlyUntil) return;
+    if (words.some(({ length }) => length > MAX_REPLAYED_ARGUMENT_BYTES)) return;
+    const db = this.#targetOf(first.db) as number;
+    await this.#to.databases.claim(db);
+    const commands = this.#pump.open(outcome, db, first.name);
+    commands.begin(words[0] as Uint8Array, words.length - 1);
+    for (const word of words.slice(1)) commands.word(word);
+    this.#pump.close();
+    await this.#pump.pace();
+  }
+
+  async #copy(keys: readonly SourceKey[]): Promise<void> {
+    const { databases, filter, writer } = this.#to;
+    const offset = await this.#source.run(async (connection) => {
+      // A key may no longer exist, or no longer fit.
+      for (const { db, name } of keys) {
+        await databases.claim(this.#targetOf(db) as number);
+        writer.delete(this.#targetOf(db) as number, name);
+      }
+      const dumps = new KeyDumps(connection, this.#rdbHeader);
+      await filter.run(dumps.read(keys));
+      return dumps.offset;
+    });
+    this.#latestCopyOffset = offset;
+    for (const id of keys.map(idOf)) {
+      this.#forget(id);
+      this.#ahead.set(id, offset);
+      this.#aheadBytes += id.length + AHEAD_ENTRY_BYTES;
+    }
+  }
+
+  async #flush(name: string, offset: number): Promise<void> {
+    await this.settle(offset);
+    const only = name === 'FLUSHDB' ? this.#targetOf(this.#db) : undefined;
+    for (const db of this.#to.databases.claimed) {
+      if (name === 'FLUSHALL' || db === only) await this.#to.target.ask(db, 'FLUSHDB');
+    }
+    // The flush has also deleted the copies that were ahead.
+    this.#forgetAll();
+  }
+
+  async #changeLibraries(args: readonly Uint8Array[]): Promise<void> {
+    const action = wordOf(args[1]);
+    if (action === 'LOAD') return this.#to.writer.library(args.at(-1) as Uint8Array);
+    // FUNCTION FLUSH is not passed on, because it would delete the target's own libraries.
+    const reply = action === 'DELETE' ? await this.#to.target.attempt(0, ...args) : undefined;
+    if (reply === undefined || (reply instanceof ErrorReply && !reply.text.includes('not found'))) {
+      this.#to.tally.report(undefined, `skipped FUNCTION ${action}: change the target's libraries yourself`);
+    }
+  }
+
+  #targetOf(sourceDb: number): number | undefined {
+    const db = this.#to.map.targetOf(sourceDb);
+    if (db === undefined || db < DATABASE_COUNT) return db;
+    this.#reportOnce(`skipped the changes to database ${sourceDb}: Torc has databases 0 to 15; choose one with --map`);
+    return undefined;
+  }
+
+  #isAhead(key: SourceKey, offset: number): boolean {
+    return offset <= (this.#ahead.get(idOf(key)) ?? 0);
+  }
+
+  #forget(id: string): void {
+    if (this.#ahead.delete(id)) this.#aheadBytes -= id.length + AHEAD_ENTRY_BYTES;
+  }
+
+  #forgetAll(): void {
+    this.#copyOnlyUntil = this.#latestCopyOffset;
+    this.#ahead.clear();
+    this.#aheadBytes = 0;
+  }
+
+  #reportOnce(problem: string): void {
+    if (!this.#reported.has(problem)) this.#to.tally.report(undefined, problem);
+    this.#reported.add(problem);
+  }
+}
+
+function idOf({ db, name }: SourceKey): string {
+  return `${db} ${Buffer.from(name.buffer, name.byteOffset, name.length).toString('latin1')}`;
+}

@@ -1,0 +1,160 @@
+/**
+ * Keeps the target up to date after the snapshot, until the operator ends it with a signal. One loop applies the
+ * replication stream. Another asks the source for its offset, from which it derives the lag and when to stop.
+ */
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { CodecError } from '@torc/base/errors';
+import { DEFAULT_REPLY_LIMITS, ReplyDecoder } from '@torc/wire/resp/reply-decoder';
+import { countText, sizeText } from '../../table.ts';
+import { LiveLine } from '../../work-progress.ts';
+import { ImportError } from '../import-error.ts';
+import type { ReplicaLink } from '../source/replica-link.ts';
+import { infoField, type Server, SourceLost } from '../source/server-connection.ts';
+import { ChangeApplier, type Destination } from './change-applier.ts';
+import { SourceControl, untilReached } from './source-control.ts';
+
+const POLL_MS = 200;
+/** How long the source must have had no writes before a switch is called safe. */
+const QUIET_MS = 2000;
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+const STREAM_LIMITS = { ...DEFAULT_REPLY_LIMITS, bulkBytes: 32 * 1024 * 1024 };
+
+export class Follower {
+  readonly line: LiveLine = new LiveLine(() => this.#statusText());
+  readonly #link: ReplicaLink;
+  readonly #applier: ChangeApplier;
+  readonly #copies: SourceControl;
+  readonly #polls: SourceControl;
+  /** The target has all commands up to this offset. */
+  #appliedOffset: number;
+  /** The result of the latest poll, or `undefined` if that failed. */
+  #sourceOffset: number | undefined;
+  #wroteMs = performance.now();
+  #isSafe = false;
+  #isStopping = false;
+  #isOver = false;
+
+  /** The link has delivered its snapshot. */
+  constructor(server: Server, link: ReplicaLink, to: Destination) {
+    this.#link = link;
+    this.#copies = new SourceControl(server);
+    this.#polls = new SourceControl(server);
+    this.#applier = new ChangeApplier(to, this.#copies, link.rdbHeader, link.db);
+    this.#appliedOffset = link.offset;
+    this.#sourceOffset = link.offset;
+  }
+
+  /** Resolves to the number of changes, once the target has everything that the source had at the signal. */
+  async run(): Promise<number> {
+    const stop = (): void => {
+      for (const signal of SIGNALS) process.off(signal, stop);
+      this.#isStopping = true;
+      this.line.note('stopping after the remaining changes; press Ctrl-C again to abandon them');
+    };
+    for (const signal of SIGNALS) process.on(signal, stop);
+    this.line.note('following: the snapshot is loaded; to switch over, first stop the writes to the source');
+    const end = (): void => {
+      this.#isOver = true;
+      this.#link.close();
+    };
+    const results = await Promise.allSettled([this.#apply().finally(end), this.#watch().finally(end)]);
+    for (const signal of SIGNALS) process.off(signal, stop);
+    for (const part of [this.#link, this.#copies, this.#polls]) part.close();
+    this.line.end();
+    for (const result of results) if (result.status === 'rejected') throw result.reason as Error;
+    return this.#applier.changeCount;
+  }
+
+  async #apply(): Promise<void> {
+    while (!this.#isOver) {
+      let chunk: Uint8Array;
+      const decoder = new ReplyDecoder(STREAM_LIMITS);
+      for (let receivedOffset = this.#appliedOffset; (chunk = await this.#nextChunk()).length > 0; ) {
+        receivedOffset += chunk.length;
+        decoder.push(chunk);
+        await this.#applyCommands(decoder, receivedOffset);
+      }
+      await untilReached(async () => (this.#isOver ? undefined : this.#link.resume(this.#appliedOffset)));
+      if (!this.#isOver) this.line.note('reconnected to the source; no change was missed');
+    }
+  }
+
+  /** Returns no bytes if the link has ended. */
+  async #nextChunk(): Promise<Uint8Array> {
+    try {
+      return await this.#link.chunk();
+    } catch (error) {
+      if (!(error instanceof SourceLost)) throw error;
+      if (!this.#isOver) this.line.note(`${error.message}; reconnecting`);
+      return new Uint8Array(0);
+    }
+  }
+
+  async #applyCommands(decoder: ReplyDecoder, receivedOffset: number): Promise<void> {
+    const { writeCount } = this.#applier;
+    for (let args = nextCommand(decoder); args !== undefined; args = nextCommand(decoder)) {
+      await this.#applier.accept(args, receivedOffset - decoder.unfinishedBytes);
+    }
+    const offset = receivedOffset - decoder.unfinishedBytes;
+    await this.#applier.settle(offset);
+    this.#appliedOffset = offset;
+    this.#link.acknowledge(offset);
+    if (this.#applier.writeCount > writeCount) this.#wroteMs = performance.now();
+  }
+
+  async #watch(): Promise<void> {
+    let lastOffset: number | undefined;
+    while (!this.#isOver) {
+      this.#link.acknowledge(this.#appliedOffset);
+      const isLastPoll = this.#isStopping && lastOffset === undefined;
+      this.#sourceOffset = await this.#poll();
+      if (isLastPoll) lastOffset = this.#sourceOffset;
+      if (isLastPoll && lastOffset === undefined) {
+        throw new ImportError('the source cannot be reached, so the target may lack its last changes');
+      }
+      await sleep(POLL_MS);
+      if (lastOffset !== undefined && this.#appliedOffset >= lastOffset) return;
+      this.#noteSafety(this.#lagBytes() === 0 && performance.now() - this.#wroteMs >= QUIET_MS);
+    }
+  }
+
+  async #poll(): Promise<number | undefined> {
+    try {
+      const info = await this.#polls.runOnce((connection) => connection.ask('INFO', 'replication'));
+      return Number(infoField(info, 'master_repl_offset'));
+    } catch (error) {
+      if (!(error instanceof SourceLost)) throw error;
+      return undefined;
+    }
+  }
+
+  #noteSafety(isSafe: boolean): void {
+    if (isSafe === this.#isSafe || this.#isStopping) return;
+    this.#isSafe = isSafe;
+    this.line.note(
+      isSafe
+        ? `safe to switch: caught up, and no writes for ${QUIET_MS / 1000} s. Press Ctrl-C, then start your clients on Torc`
+        : 'no longer safe to switch: the source is being written to, or cannot be reached',
+    );
+  }
+
+  #lagBytes(): number | undefined {
+    return this.#sourceOffset === undefined ? undefined : Math.max(0, this.#sourceOffset - this.#appliedOffset);
+  }
+
+  #statusText(): string {
+    const lagBytes = this.#lagBytes();
+    const lag = lagBytes === undefined ? 'the source cannot be reached' : `lag ${sizeText(lagBytes)}`;
+    return `following: ${lag}, ${countText(this.#applier.changeCount, 'change')}${this.#isSafe ? ', safe to switch' : ''}`;
+  }
+}
+
+function nextCommand(decoder: ReplyDecoder): readonly Uint8Array[] | undefined {
+  try {
+    return decoder.next() as readonly Uint8Array[] | undefined;
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    throw new ImportError(`a command of the source cannot be read (${error.message}): the target lacks later changes`);
+  }
+}

@@ -1,0 +1,9 @@
+/** A failure that ends an import. Its message says what happened and what to do. */
+export class ImportError extends Error {
+  override readonly name: string = 'ImportError';
+}
+
+/** Makes a server's or a file's words safe to print on a terminal. */
+export function safeText(text: string): string {
+  return text.replaceAll(/[\p{Cc}\p{Cf}]/gu, '?');
+}

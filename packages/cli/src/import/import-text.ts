@@ -1,0 +1,26 @@
+/** Formats the result of `torc import`. */
+import { countText, figure, renderTable, sizeCell, sizeText } from '../table.ts';
+import type { Summary } from './tally.ts';
+
+export function summaryText(summary: Summary & { readonly changes?: number }, isDryRun: boolean): string {
+  const { keys, bytes, types, libraries, expired, problemCount, changes } = summary;
+  const rows = types.map((row) => ({
+    DB: row.db,
+    TYPE: row.type,
+    KEYS: figure(row.keys.toLocaleString('en')),
+    SIZE: sizeCell(row.bytes),
+  }));
+  const parts = [
+    `${isDryRun ? 'would import' : 'imported'} ${countText(keys, 'key')} (${sizeText(bytes)})`,
+    libraries > 0 && `${libraries} function ${libraries === 1 ? 'library' : 'libraries'}`,
+    changes !== undefined && `then ${countText(changes, 'change')}`,
+    expired > 0 && `${countText(expired, 'key')} had expired`,
+  ];
+  const problems = problemCount === 0 ? '' : `incomplete: ${countText(problemCount, 'problem')}, listed above\n`;
+  return `${renderTable(rows)}${parts.filter((part) => part !== false).join(', ')}\n${problems}`;
+}
+
+export function verificationText({ keys, problemCount }: Summary): string {
+  if (problemCount === 0) return `verified ${countText(keys, 'key')}: no differences\n`;
+  return `verified ${countText(keys, 'key')}, and found ${countText(problemCount, 'difference')}, listed above\n`;
+}

@@ -1,0 +1,189 @@
+/**
+ * Passes the events of a source on to a sink. It maps databases, drops expired keys and fields, and reports keys that
+ * the target cannot hold. An import, its dry run and its verification share it, so they agree on what is imported.
+ */
+import type { ContentEvent, RdbEvent, RdbKey, SkippedKey } from '@torc/rdb/events';
+import { sizeText } from '../table.ts';
+import { DATABASE_COUNT, type DatabaseMap } from './database-map.ts';
+import type { ImportKey, KeySink, KeyType, Wait } from './key-sink.ts';
+import type { Tally } from './tally.ts';
+
+const MAX_KEY_BYTES = 64 * 1024;
+const SCORE_BYTES = 8;
+
+export class KeyFilter {
+  readonly #sink: KeySink;
+  readonly #tally: Tally;
+  readonly #databases: DatabaseMap;
+  readonly #maxValueBytes: number;
+  readonly #openDatabases = new Set<number>();
+  /** The masters of a cluster all have the same libraries. They are identified by their first lines. */
+  readonly #libraries = new Set<string>();
+  /** The collection that the sink is receiving. */
+  #open: ImportKey | undefined;
+  /** Whether the rest of the current collection is ignored. */
+  #isSkipping = false;
+  #hasContent = false;
+
+  constructor(sink: KeySink, tally: Tally, databases: DatabaseMap, maxValueBytes: number) {
+    this.#sink = sink;
+    this.#tally = tally;
+    this.#databases = databases;
+    this.#maxValueBytes = maxValueBytes;
+  }
+
+  /** Processes all events, and waits for the sink. If the source fails, no partial key is left behind. */
+  async run(source: AsyncIterable<Iterable<RdbEvent>>): Promise<void> {
+    let isInSink = false;
+    try {
+      for await (const events of source) {
+        for (const event of events) {
+          const wait = this.#accept(event);
+          if (wait === undefined) continue;
+          isInSink = true;
+          await wait;
+          isInSink = false;
+        }
+      }
+    } finally {
+      if (!isInSink) {
+        if (this.#open !== undefined) await this.#sink.abort(this.#open);
+        await this.#sink.drain();
+      }
+    }
+  }
+
+  #accept(event: RdbEvent): Wait {
+    switch (event.kind) {
+      case 'header':
+      case 'aux':
+        return undefined;
+      case 'library':
+        return this.#library(event.code);
+      case 'string':
+      case 'begin':
+        return this.#key(event);
+      case 'end':
+        return this.#end();
+      case 'skipped':
+        return this.#skipped(event);
+      case 'omitted':
+        this.#report(event.key, `left out ${event.detail}`);
+        return undefined;
+      default:
+        return this.#open === undefined ? undefined : this.#content(this.#open, event);
+    }
+  }
+
+  #library(code: Uint8Array): Wait {
+    const title = Buffer.from(code.subarray(0, code.indexOf(0x0a))).toString('latin1');
+    if (this.#libraries.has(title)) return undefined;
+    this.#libraries.add(title);
+    this.#tally.libraries += 1;
+    return this.#sink.library(code);
+  }
+
+  #key(event: RdbEvent & { readonly kind: 'string' | 'begin' }): Wait {
+    const db = this.#databases.targetOf(event.key.db);
+    if (db !== undefined && db < DATABASE_COUNT && !this.#openDatabases.has(db)) {
+      this.#openDatabases.add(db);
+      return this.#sink.openDatabase(db).then(() => this.#key(event));
+    }
+    const key =
+      db === undefined ? undefined : this.#admit(event.key, db, event.kind === 'begin' ? event.type : 'string');
+    if (event.kind === 'begin') {
+      this.#open = key;
+      this.#isSkipping = key === undefined;
+      this.#hasContent = event.type === 'stream';
+      if (key !== undefined) this.#sink.begin(key);
+      return undefined;
+    }
+    if (key === undefined || !this.#fits(key, event.value)) return undefined;
+    this.#tally.count(key);
+    return this.#sink.string(key, event.value);
+  }
+
+  #admit({ db: sourceDb, name, expiresAtMs }: RdbKey, db: number, type: KeyType): ImportKey | undefined {
+    const key: ImportKey = { db, sourceDb, name, type, expiresAtMs, sizeBytes: name.length, state: 'reading' };
+    if (expiresAtMs !== undefined && expiresAtMs <= Date.now()) this.#tally.expired += 1;
+    else if (db >= DATABASE_COUNT) this.#tally.fail(key, 'skipped: Torc has databases 0 to 15; choose one with --map');
+    else if (name.length > MAX_KEY_BYTES) this.#tally.fail(key, 'skipped: the key is longer than 64 KiB');
+    else return key;
+    return undefined;
+  }
+
+  #content(key: ImportKey, whole: ContentEvent): Wait {
+    const event = withoutExpiredFields(whole);
+    if (event === undefined) return undefined;
+    if (key.state === 'failed' || !this.#contentFits(key, event)) {
+      this.#open = undefined;
+      this.#isSkipping = true;
+      return this.#sink.abort(key);
+    }
+    this.#hasContent = true;
+    return this.#sink.content(key, event);
+  }
+
+  #contentFits(key: ImportKey, event: ContentEvent): boolean {
+    const fits = (bytes: Uint8Array): boolean => this.#fits(key, bytes);
+    switch (event.kind) {
+      case 'elements':
+        return event.elements.every(fits);
+      case 'fields':
+        return event.fields.every(({ field, value }) => fits(field) && fits(value));
+      case 'scores':
+        key.sizeBytes += SCORE_BYTES * event.members.length;
+        return event.members.every(({ member }) => fits(member));
+      case 'entries':
+        return event.entries.every(({ strings }) => strings.every(fits));
+      default:
+        return true;
+    }
+  }
+
+  /** Adds a value to the size of its key, or reports the key. */
+  #fits(key: ImportKey, { length }: Uint8Array): boolean {
+    key.sizeBytes += length;
+    if (length <= this.#maxValueBytes) return true;
+    const limit = `the target's --max-value-bytes is ${sizeText(this.#maxValueBytes)}`;
+    this.#tally.fail(key, `skipped: it has a value of ${length.toLocaleString('en')} bytes, and ${limit}`);
+    return false;
+  }
+
+  #end(): Wait {
+    const key = this.#open;
+    this.#open = undefined;
+    this.#isSkipping = false;
+    if (key === undefined) return undefined;
+    if (!this.#hasContent) {
+      if (key.type === 'hash') this.#tally.expired += 1;
+      return this.#sink.abort(key);
+    }
+    this.#tally.count(key);
+    return this.#sink.end(key);
+  }
+
+  #skipped({ key, detail }: SkippedKey): Wait {
+    const open = this.#open;
+    if (open !== undefined) this.#tally.fail(open, `skipped: it has ${detail}`);
+    else if (!this.#isSkipping) this.#report(key, `skipped: it has ${detail}`);
+    this.#open = undefined;
+    this.#isSkipping = false;
+    return open === undefined ? undefined : this.#sink.abort(open);
+  }
+
+  #report(key: RdbKey | undefined, problem: string): void {
+    if (key === undefined) this.#tally.report(undefined, problem);
+    else if (this.#databases.targetOf(key.db) !== undefined) {
+      this.#tally.report({ sourceDb: key.db, name: key.name }, problem);
+    }
+  }
+}
+
+/** Returns `undefined` if no field is left. */
+function withoutExpiredFields(event: ContentEvent): ContentEvent | undefined {
+  if (event.kind !== 'fields' || event.fields.every(({ expiresAtMs }) => expiresAtMs === undefined)) return event;
+  const nowMs = Date.now();
+  const fields = event.fields.filter(({ expiresAtMs }) => expiresAtMs === undefined || expiresAtMs > nowMs);
+  return fields.length === 0 ? undefined : { kind: 'fields', fields };
+}

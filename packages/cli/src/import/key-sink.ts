@@ -1,0 +1,46 @@
+/** The receiver of the keys that an import has accepted: it writes them, compares them, or ignores them. */
+import type { CollectionType, ContentEvent } from '@torc/rdb/events';
+
+export type KeyType = CollectionType | 'string';
+
+export interface ImportKey {
+  /** The database in the target. */
+  readonly db: number;
+  readonly sourceDb: number;
+  readonly name: Uint8Array;
+  readonly type: KeyType;
+  readonly expiresAtMs: number | undefined;
+  /** The size of its name and of the content that has been read so far. */
+  sizeBytes: number;
+  /** Maintained by `Tally`. */
+  state: 'reading' | 'counted' | 'failed';
+}
+
+/** A promise is returned only when the caller must wait, because a promise for each key would be slow. */
+export type Wait = Promise<void> | undefined;
+
+/** Each `begin` is followed by its `content`, and then by `end` or `abort`. */
+export interface KeySink {
+  /** Precedes the first key of each database. */
+  openDatabase(db: number): Promise<void>;
+  library(code: Uint8Array): Promise<void>;
+  string(key: ImportKey, value: Uint8Array): Wait;
+  begin(key: ImportKey): void;
+  content(key: ImportKey, event: ContentEvent): Wait;
+  end(key: ImportKey): Wait;
+  abort(key: ImportKey): Wait;
+  /** Resolves when everything so far has been processed. More keys may follow. */
+  drain(): Promise<void>;
+}
+
+/** The sink of a dry run, which only counts. */
+export const IGNORING_SINK: KeySink = {
+  openDatabase: () => Promise.resolve(),
+  library: () => Promise.resolve(),
+  string: () => undefined,
+  begin: () => undefined,
+  content: () => undefined,
+  end: () => undefined,
+  abort: () => undefined,
+  drain: () => Promise.resolve(),
+};

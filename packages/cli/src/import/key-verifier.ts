@@ -1,0 +1,211 @@
+/**
+ * Compares the source's keys with the target, a batch at a time. A collection is equal if the target has each of its
+ * elements, and no more elements than that. Keys and fields that expire meanwhile are not compared.
+ */
+import { entryIdText } from '@torc/rdb/entry-id';
+import type { CollectionType, ContentEvent, HashField, PendingEntry, StreamEntry } from '@torc/rdb/events';
+import type { Reply } from '@torc/wire/resp/reply';
+import type { ImportKey, KeySink, Wait } from './key-sink.ts';
+import type { Tally } from './tally.ts';
+import type { Word } from './target/command-buffer.ts';
+import { RequestPump } from './target/request-pump.ts';
+import type { Target } from './target/target.ts';
+
+/** One read, and the test of its reply. */
+interface Probe {
+  readonly key: ImportKey;
+  /** Describes the difference if the test fails. */
+  readonly problem: string;
+  readonly matches: (reply: Reply) => boolean;
+}
+
+const LENGTH_COMMANDS: Readonly<Record<CollectionType, string>> = {
+  list: 'LLEN',
+  set: 'SCARD',
+  zset: 'ZCARD',
+  hash: 'HLEN',
+  stream: 'XLEN',
+};
+
+/** Allows for the clocks of the target, and for Redis 6, which replicates expiries as durations. */
+const EXPIRY_TOLERANCE_MS = 1000;
+const NO_EXPIRY = -1;
+const NO_KEY = -2;
+
+export class KeyVerifier implements KeySink {
+  readonly #target: Target;
+  readonly #pump: RequestPump<Probe>;
+  /** The keys of each database that the source has, whether or not they are equal. */
+  readonly keyCounts: Map<number, number> = new Map();
+  /** The state of the current collection. */
+  #length = 0;
+  #firstFieldExpiryMs = Number.POSITIVE_INFINITY;
+  #group: Word = '';
+  #consumer: Word = '';
+  #chargedBytes = 0;
+
+  constructor(target: Target, tally: Tally) {
+    this.#target = target;
+    this.#pump = new RequestPump(target, {
+      settle({ key, problem, matches }, reply, [error]) {
+        if ((error === undefined && matches(reply)) || hasPassed(key.expiresAtMs)) return;
+        const cause = error?.code === 'WRONGTYPE' ? `the target's key is not a ${key.type}` : error?.text;
+        tally.fail(key, `differs: ${cause ?? problem}`);
+      },
+    });
+  }
+
+  openDatabase(db: number): Promise<void> {
+    return this.#target.open(db);
+  }
+
+  library(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  string(key: ImportKey, value: Uint8Array): Wait {
+    this.begin(key);
+    this.#probe(key, 'the value', ['GET', key.name], (reply) => isEqual(reply, value));
+    return this.end(key);
+  }
+
+  begin(key: ImportKey): void {
+    this.#length = 0;
+    this.#firstFieldExpiryMs = Number.POSITIVE_INFINITY;
+    this.#chargedBytes = 0;
+    this.keyCounts.set(key.db, (this.keyCounts.get(key.db) ?? 0) + 1);
+    // One command answers both questions, which halves the work for strings.
+    const probe = {
+      key,
+      problem: 'the expiry',
+      matches(reply: Reply): boolean {
+        if (reply === NO_KEY) probe.problem = 'the target lacks the key';
+        return isSameExpiry(reply, key.expiresAtMs);
+      },
+    };
+    this.#pump.open(probe, key.db, key.name).command('PEXPIRETIME', key.name);
+    this.#pump.close();
+  }
+
+  content(key: ImportKey, event: ContentEvent): Wait {
+    const { name } = key;
+    if (event.kind === 'elements') this.#elements(key, event.elements);
+    else if (event.kind === 'fields') this.#fields(key, event.fields);
+    else if (event.kind === 'entries') this.#entries(key, event.entries);
+    else if (event.kind === 'pending') for (const entry of event.entries) this.#pending(key, entry);
+    else if (event.kind === 'consumer') this.#consumer = event.name;
+    else if (event.kind === 'scores') {
+      const { members } = event;
+      this.#length += members.length;
+      this.#probe(key, 'a member or its score', ['ZMSCORE', name, ...members.map(({ member }) => member)], (reply) =>
+        members.every(({ score }, at) => scoreOf(itemsOf(reply)[at]) === score),
+      );
+    } else if (event.kind === 'stream-state') {
+      this.#probe(key, 'the last ID', ['XINFO', 'STREAM', name], (reply) =>
+        isEqual(propertyOf(reply, 'last-generated-id'), entryIdText(event.lastId)),
+      );
+    } else {
+      this.#group = event.name;
+      const isThisGroup = (group: Reply): boolean =>
+        isEqual(propertyOf(group, 'name'), event.name) &&
+        isEqual(propertyOf(group, 'last-delivered-id'), entryIdText(event.lastDeliveredId));
+      this.#probe(key, 'a consumer group', ['XINFO', 'GROUPS', name], (reply) => itemsOf(reply).some(isThisGroup));
+    }
+    return this.#pump.pace();
+  }
+
+  end(key: ImportKey): Wait {
+    if (key.type !== 'string') {
+      const [length, expiryMs] = [this.#length, this.#firstFieldExpiryMs];
+      const matches = (reply: Reply): boolean => reply === length || (Number(reply) < length && hasPassed(expiryMs));
+      this.#probe(key, 'the number of elements', [LENGTH_COMMANDS[key.type], key.name], matches);
+    }
+    return this.#pump.pace();
+  }
+
+  abort(): Wait {
+    return this.#pump.pace();
+  }
+
+  drain(): Promise<void> {
+    return this.#pump.drain();
+  }
+
+  #elements(key: ImportKey, elements: readonly Uint8Array[]): void {
+    const first = this.#length;
+    this.#length += elements.length;
+    if (key.type === 'list') {
+      const words = ['LRANGE', key.name, String(first), String(this.#length - 1)];
+      this.#probe(key, 'an element', words, (reply) => isEqual(reply, elements));
+    } else {
+      const words = ['SMISMEMBER', key.name, ...elements];
+      this.#probe(key, 'a member', words, (reply) => itemsOf(reply).every((isMember) => isMember === 1));
+    }
+  }
+
+  #fields(key: ImportKey, fields: readonly HashField[]): void {
+    this.#length += fields.length;
+    for (const { expiresAtMs } of fields) {
+      if (expiresAtMs !== undefined) this.#firstFieldExpiryMs = Math.min(this.#firstFieldExpiryMs, expiresAtMs);
+    }
+    const names = fields.map(({ field }) => field);
+    const each = (test: (field: HashField, item: Reply | undefined) => boolean) => (reply: Reply) =>
+      fields.every((field, at) => test(field, itemsOf(reply)[at]) || hasPassed(field.expiresAtMs));
+    const hasValues = each(({ value }, item) => isEqual(item, value));
+    const hasExpiries = each(({ expiresAtMs }, item) => isSameExpiry(item, expiresAtMs));
+    this.#probe(key, 'a field or its value', ['HMGET', key.name, ...names], hasValues);
+    const words = ['HPEXPIRETIME', key.name, 'FIELDS', String(names.length), ...names];
+    this.#probe(key, "a field's expiry", words, hasExpiries);
+  }
+
+  #entries(key: ImportKey, entries: readonly StreamEntry[]): void {
+    this.#length += entries.length;
+    const expected = entries.map(({ id, strings }) => [entryIdText(id), strings] as const);
+    const words = ['XRANGE', key.name, expected[0]?.[0] ?? '-', '+', 'COUNT', String(entries.length)];
+    this.#probe(key, 'an entry', words, (reply) => isEqual(reply, expected));
+  }
+
+  #pending(key: ImportKey, { id, deliveries }: PendingEntry): void {
+    const words = ['XPENDING', key.name, this.#group, entryIdText(id), entryIdText(id), '1', this.#consumer];
+    const matches = (reply: Reply): boolean => Number(itemsOf(itemsOf(reply)[0])[3]) === Number(deliveries);
+    this.#probe(key, 'a pending entry', words, matches);
+  }
+
+  #probe(key: ImportKey, problem: string, [name = '', ...args]: readonly Word[], matches: Probe['matches']): void {
+    this.#pump.open({ key, problem, matches }, key.db, key.name).command(name, ...args);
+    // The content that was read since the last probe stays in memory until this one is answered.
+    this.#pump.close(key.sizeBytes - this.#chargedBytes);
+    this.#chargedBytes = key.sizeBytes;
+  }
+}
+
+type Expected = Word | readonly Expected[];
+
+function isEqual(reply: Reply | undefined, expected: Expected): boolean {
+  if (typeof expected === 'string') return isEqual(reply, Buffer.from(expected));
+  if (expected instanceof Uint8Array) return reply instanceof Uint8Array && Buffer.compare(reply, expected) === 0;
+  const items = itemsOf(reply);
+  return items.length === expected.length && expected.every((item, at) => isEqual(items[at], item));
+}
+
+function itemsOf(reply: Reply | undefined): readonly Reply[] {
+  return Array.isArray(reply) ? (reply as readonly Reply[]) : [];
+}
+
+/** Looks a name up in a map, which RESP2 sends as a flat array. */
+function propertyOf(reply: Reply, name: string): Reply | undefined {
+  const items = itemsOf(reply);
+  return items.find((_, at) => at % 2 === 1 && isEqual(items[at - 1], name));
+}
+
+function scoreOf(reply: Reply | undefined): number {
+  return reply instanceof Uint8Array ? Number(Buffer.from(reply).toString().replace('inf', 'Infinity')) : Number.NaN;
+}
+
+function isSameExpiry(reply: Reply | undefined, expiresAtMs: number | undefined): boolean {
+  return expiresAtMs === undefined ? reply === NO_EXPIRY : Math.abs(Number(reply) - expiresAtMs) <= EXPIRY_TOLERANCE_MS;
+}
+
+function hasPassed(expiresAtMs: number | undefined): boolean {
+  return expiresAtMs !== undefined && expiresAtMs <= Date.now() + EXPIRY_TOLERANCE_MS;
+}

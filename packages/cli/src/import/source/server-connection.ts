@@ -1,0 +1,174 @@
+/**
+ * A connection to a Redis or Valkey server. It reads only on demand, so a slow target slows the server's sending down,
+ * and a snapshot or a long reply can be consumed in chunks.
+ */
+import { connect, type Socket } from 'node:net';
+import { addressOf } from '@torc/client/connection/redis-url';
+import { type Credentials, isDenial, setupOf } from '@torc/client/connection/setup';
+import { problemOf, secured } from '@torc/client/socket';
+import { lookupHost } from '@torc/server/net/host-names';
+import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { ImportError, safeText } from '../import-error.ts';
+import type { Word } from '../target/command-buffer.ts';
+
+export interface Server {
+  readonly host: string;
+  readonly port: number;
+  readonly credentials: Credentials;
+}
+
+/** The connection could not be made, or has ended. */
+export class SourceLost extends ImportError {}
+
+const CONNECT_MS = 10_000;
+/** A master pings its replicas every ten seconds by default. */
+const SILENCE_MS = 60_000;
+const MAX_LINE_BYTES = 64 * 1024;
+const MAX_BULK_BYTES = 16 * 1024 * 1024;
+const MAX_DEPTH = 16;
+const LF = 0x0a;
+
+export class ServerConnection {
+  readonly address: string;
+  readonly #socket: Socket;
+  readonly #chunks: AsyncIterator<Buffer>;
+  #unread: Uint8Array = new Uint8Array(0);
+  #silenceMs = CONNECT_MS;
+
+  private constructor({ host, port, credentials: { tls } }: Server) {
+    const options = { host, port, lookup: lookupHost };
+    this.address = addressOf(host, port);
+    this.#socket = (tls === undefined ? connect(options) : secured(options, tls)).setNoDelay(true);
+    // The next read reports the error.
+    this.#socket.on('error', () => {});
+    this.#chunks = this.#socket[Symbol.asyncIterator]();
+  }
+
+  /** Connects and logs in. */
+  static async open(server: Server): Promise<ServerConnection> {
+    const connection = new ServerConnection(server);
+    try {
+      for (const request of [...setupOf(server.credentials, 0).requests, commandBytes(['PING'])]) {
+        connection.write(request);
+        connection.require('the login', await connection.reply());
+      }
+    } catch (error) {
+      connection.close();
+      throw error;
+    }
+    connection.#silenceMs = SILENCE_MS;
+    return connection;
+  }
+
+  write(bytes: Uint8Array): void {
+    this.#socket.write(bytes);
+  }
+
+  send(...words: readonly Word[]): void {
+    this.write(commandBytes(words));
+  }
+
+  /** An error reply is returned. */
+  attempt(...words: readonly Word[]): Promise<Reply> {
+    this.send(...words);
+    return this.reply();
+  }
+
+  /** An error reply ends the import. */
+  async ask(name: string, ...args: readonly Word[]): Promise<Reply> {
+    return this.require(name, await this.attempt(name, ...args));
+  }
+
+  require(subject: string, reply: Reply): Reply {
+    if (!(reply instanceof ErrorReply)) return reply;
+    const isLogin = isDenial(reply.text) && reply.code !== 'NOPERM';
+    const advice = isLogin ? ': check the user in the URL, and --source-password-file or TORC_SOURCE_PASSWORD' : '';
+    const text = safeText(reply.text).replace(/\.$/, '');
+    throw new ImportError(`the source ${this.address} refused ${subject}: ${text}${advice}`);
+  }
+
+  /** Reads a RESP2 reply. */
+  async reply(depth = 0): Promise<Reply> {
+    const line = await this.line();
+    const [type, rest] = [line[0], line.slice(1)];
+    const count = Number(rest);
+    if (type === '+') return rest;
+    if (type === '-') return new ErrorReply(rest);
+    if (type === ':') return count;
+    if (count === -1) return null;
+    if (type === '$' && count >= 0 && count <= MAX_BULK_BYTES) return (await this.bytes(count + 2)).subarray(0, count);
+    if (type !== '*' || !(count >= 0) || depth === MAX_DEPTH) {
+      throw new ImportError(`${this.address} does not answer like Redis: check the port, and use rediss:// for TLS`);
+    }
+    const items: Reply[] = [];
+    while (items.length < count) items.push(await this.reply(depth + 1));
+    return items;
+  }
+
+  /** Reads the next line that is not empty. A server sends empty ones while it prepares a snapshot. */
+  async line(): Promise<string> {
+    let line = '';
+    while (line.length <= MAX_LINE_BYTES) {
+      const chunk = await this.chunk();
+      const end = chunk.indexOf(LF);
+      line += Buffer.from(end < 0 ? chunk : chunk.subarray(0, end)).toString('latin1');
+      if (end < 0) continue;
+      this.unread(chunk.subarray(end + 1));
+      if (line !== '') return line.replace(/\r$/, '');
+    }
+    throw new ImportError(`${this.address} does not answer like Redis: check the port`);
+  }
+
+  async bytes(sizeBytes: number): Promise<Uint8Array> {
+    const parts: Uint8Array[] = [];
+    for await (const chunk of this.chunks(sizeBytes)) parts.push(chunk);
+    return Buffer.concat(parts);
+  }
+
+  /** Reads exactly `sizeBytes`, as they arrive. */
+  async *chunks(sizeBytes: number): AsyncGenerator<Uint8Array> {
+    for (let left = sizeBytes; left > 0; ) {
+      const chunk = await this.chunk();
+      this.unread(chunk.subarray(left));
+      yield chunk.subarray(0, left);
+      left -= chunk.length;
+    }
+  }
+
+  /** Reads whatever has arrived, and at least one byte. */
+  async chunk(): Promise<Uint8Array> {
+    const unread = this.#unread;
+    this.#unread = unread.subarray(unread.length);
+    if (unread.length > 0) return unread;
+    const timer = setTimeout(() => this.#socket.destroy(new Error('it does not respond')), this.#silenceMs);
+    let why = 'it closed the connection';
+    try {
+      const next = await this.#chunks.next();
+      if (next.done !== true) return next.value;
+    } catch (error) {
+      why = problemOf(error as Error);
+    } finally {
+      clearTimeout(timer);
+    }
+    throw new SourceLost(`the connection to the source ${this.address} failed: ${safeText(why)}`);
+  }
+
+  /** Puts back the end of the latest chunk. */
+  unread(rest: Uint8Array): void {
+    this.#unread = rest;
+  }
+
+  close(): void {
+    this.#socket.destroy();
+  }
+}
+
+export function textOfReply(reply: Reply | undefined): string {
+  return reply instanceof Uint8Array ? Buffer.from(reply).toString('latin1') : typeof reply === 'string' ? reply : '';
+}
+
+/** Returns a field of the reply to INFO. */
+export function infoField(info: Reply, name: string): string | undefined {
+  return new RegExp(`^${name}:(.*?)\r?$`, 'm').exec(textOfReply(info))?.[1];
+}

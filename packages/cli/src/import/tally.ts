@@ -1,0 +1,89 @@
+/** Counts the keys of one pass over the source, and names each problem. The fields of the summary are public. */
+import { type JsonBytes, jsonBytes, quoted } from '../keys/shown-bytes.ts';
+import { safeText } from './import-error.ts';
+import type { ImportKey, KeyType } from './key-sink.ts';
+
+export interface TypeCount {
+  readonly db: number;
+  readonly type: KeyType;
+  keys: number;
+  bytes: number;
+}
+
+export interface Problem {
+  /** The database in the source, and the key. Both are absent if the problem does not concern one key. */
+  readonly db?: number;
+  readonly key?: JsonBytes;
+  readonly problem: string;
+}
+
+export interface Summary {
+  readonly keys: number;
+  readonly bytes: number;
+  readonly types: readonly TypeCount[];
+  readonly libraries: number;
+  /** Keys that had already expired. */
+  readonly expired: number;
+  readonly problemCount: number;
+  /** The first problems. All of them are printed on standard error. */
+  readonly problems: readonly Problem[];
+}
+
+export type NamedKey = Pick<ImportKey, 'sourceDb' | 'name'>;
+
+const MAX_LISTED_PROBLEMS = 1000;
+const MAX_LISTED_KEY_BYTES = 4096;
+
+export class Tally {
+  keys = 0;
+  libraries = 0;
+  expired = 0;
+  problemCount = 0;
+  readonly #print: (line: string) => void;
+  readonly #counts: Partial<Record<KeyType, TypeCount>>[] = [];
+  readonly #problems: Problem[] = [];
+
+  constructor(print: (line: string) => void) {
+    this.#print = print;
+  }
+
+  /** Counts a key that has been read to its end, unless it has already failed. */
+  count(key: ImportKey): void {
+    if (key.state !== 'reading') return;
+    key.state = 'counted';
+    this.#add(key, 1);
+  }
+
+  /** Reports the first failure of a key, and takes the key out of the counts. */
+  fail(key: ImportKey, problem: string): void {
+    if (key.state === 'failed') return;
+    if (key.state === 'counted') this.#add(key, -1);
+    key.state = 'failed';
+    this.report(key, problem);
+  }
+
+  report(key: NamedKey | undefined, text: string): void {
+    const problem = safeText(text);
+    const name = key?.name.subarray(0, MAX_LISTED_KEY_BYTES);
+    const isKeyed = key !== undefined && name !== undefined;
+    this.problemCount += 1;
+    this.#print(isKeyed ? `db ${key.sourceDb}, key ${quoted(name)}: ${problem}` : problem);
+    if (this.#problems.length === MAX_LISTED_PROBLEMS) return;
+    this.#problems.push(isKeyed ? { db: key.sourceDb, key: jsonBytes(name), problem } : { problem });
+  }
+
+  summary(): Summary {
+    const types = this.#counts.flatMap((byType) => Object.values(byType)).filter(({ keys }) => keys > 0);
+    types.sort((a, b) => a.db - b.db || a.type.localeCompare(b.type));
+    const bytes = types.reduce((sum, count) => sum + count.bytes, 0);
+    const { keys, libraries, expired, problemCount } = this;
+    return { keys, bytes, types, libraries, expired, problemCount, problems: this.#problems };
+  }
+
+  #add({ db, type, sizeBytes }: ImportKey, sign: 1 | -1): void {
+    const count = ((this.#counts[db] ??= {})[type] ??= { db, type, keys: 0, bytes: 0 });
+    count.keys += sign;
+    count.bytes += sign * sizeBytes;
+    this.keys += sign;
+  }
+}

@@ -1,0 +1,124 @@
+/**
+ * The node or ring that an import writes to: its connections, and the leader of each slot. Any node forwards any
+ * command, so an outdated or unreachable leader only costs speed.
+ */
+import { SLOT_COUNT } from '@torc/base/position';
+import { addressOf } from '@torc/client/connection/redis-url';
+import { type Credentials, setupOf } from '@torc/client/connection/setup';
+import { SlotTable } from '@torc/client/ring/slot-table';
+import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import type { Asked } from '../../ask-node.ts';
+import { ImportError, safeText } from '../import-error.ts';
+import { BatchConnection } from './batch-connection.ts';
+import type { Word } from './command-buffer.ts';
+import { Backoff, errorsIn, type Setback, setbackOf } from './outcome.ts';
+
+/** At a weaker level a write could become a hint, which may be delivered after a later write to its key. */
+const STRICT = commandBytes(['TORC.LEVEL', 'READ', 'strict', 'WRITE', 'strict']);
+/** How long a node is avoided after a connection to it has failed. */
+const AVOID_MS = 60_000;
+
+export class Target {
+  readonly #seed: string;
+  readonly #credentials: Credentials;
+  readonly #addresses: Set<string>;
+  readonly #avoidedUntilMs = new Map<string, number>();
+  readonly #connections = new Map<string, { readonly address: string; readonly connection: BatchConnection }>();
+  /** The connection for each slot, by database. */
+  readonly #routes = new Map<number, readonly BatchConnection[]>();
+
+  constructor({ host, port, credentials }: Asked) {
+    this.#seed = addressOf(host, port);
+    this.#credentials = credentials;
+    this.#addresses = new Set([this.#seed]);
+  }
+
+  /** Must precede `connectionFor` on that database. */
+  async open(db: number): Promise<void> {
+    if (!this.#routes.has(db)) await this.#route(db);
+  }
+
+  /** The result changes only in `reroute`, so the commands on a key stay in order until then. */
+  connectionFor(db: number, slot: number): BatchConnection {
+    return this.#routes.get(db)?.[slot] as BatchConnection;
+  }
+
+  /** Looks up the leaders again, and replaces failed connections. No batch may be in flight. */
+  async reroute(): Promise<void> {
+    for (const db of this.#routes.keys()) await this.#route(db);
+  }
+
+  /** Sends an idempotent command to any node, with retries. An error about the command itself is returned. */
+  async attempt(db: number, ...words: readonly Word[]): Promise<Reply> {
+    for (const backoff = new Backoff(); ; ) {
+      const connection = this.#connection(undefined, db);
+      const replies = await connection.send(commandBytes(words), 1);
+      const setback = replies.length === 0 ? lossOf(connection) : setbackOf(errorsIn(replies, 0, 1));
+      if (setback === undefined) return replies[0] as Reply;
+      await backoff.wait(setback);
+    }
+  }
+
+  /** Like `attempt`, but any error ends the import. */
+  async ask(db: number, name: string, ...args: readonly Word[]): Promise<Reply> {
+    const reply = await this.attempt(db, name, ...args);
+    if (reply instanceof ErrorReply) throw new ImportError(`the target refused ${name}: ${safeText(reply.text)}`);
+    return reply;
+  }
+
+  /** Counts the keys of a database, but stops early once it has found `enough`. */
+  async countKeys(db: number, enough: number = Number.POSITIVE_INFINITY): Promise<number> {
+    let [cursor, count] = ['0', 0];
+    do {
+      const [next, keys] = (await this.ask(db, 'TORC.SCAN', cursor, 'COUNT', '4096')) as [Uint8Array, readonly Reply[]];
+      cursor = Buffer.from(next).toString('latin1');
+      count += keys.length;
+    } while (cursor !== '0' && count < enough);
+    return count;
+  }
+
+  close(): void {
+    for (const { connection } of this.#connections.values()) connection.close('the import has ended');
+  }
+
+  async #route(db: number): Promise<void> {
+    const table = SlotTable.of(await this.ask(db, 'CLUSTER', 'SLOTS'));
+    // A standalone node may not know the address at which it is reached.
+    const isRing = table.addresses.length > 1;
+    if (isRing) for (const address of table.addresses) this.#addresses.add(address);
+    const connections = new Map(
+      [undefined, ...table.leaders].map((leader) => [leader, this.#connection(isRing ? leader : undefined, db)]),
+    );
+    const route = Array.from({ length: SLOT_COUNT }, (_, slot) => connections.get(table.replicasAt(slot)[0]));
+    this.#routes.set(db, route as BatchConnection[]);
+  }
+
+  /** Returns a connection to the preferred node or, if that is avoided, to another one. */
+  #connection(preferred: string | undefined, db: number): BatchConnection {
+    const nowMs = performance.now();
+    for (const [name, { address, connection }] of this.#connections) {
+      if (connection.failure === undefined) continue;
+      this.#connections.delete(name);
+      this.#avoidedUntilMs.set(address, nowMs + AVOID_MS);
+    }
+    // If all nodes are avoided, take the one that failed longest ago.
+    const waitOf = (address: string): number => Math.max(nowMs, this.#avoidedUntilMs.get(address) ?? 0);
+    const address = [...this.#addresses].reduce(
+      (best, other) => (waitOf(other) < waitOf(best) ? other : best),
+      preferred ?? this.#seed,
+    );
+    const name = `${address}/${db}`;
+    const known = this.#connections.get(name);
+    if (known !== undefined) return known.connection;
+    const { requests, tls } = setupOf(this.#credentials, db);
+    const connection = new BatchConnection(address, { requests: [...requests, STRICT], tls });
+    this.#connections.set(name, { address, connection });
+    return connection;
+  }
+}
+
+/** Describes a connection that has ended. Throws if the node refused the credentials. */
+export function lossOf({ failure = '', wasOpen }: BatchConnection): Setback {
+  return setbackOf([new ErrorReply(failure)]) ?? { text: failure, isUncertain: wasOpen };
+}

@@ -1,0 +1,136 @@
+/** Runs `torc import` from other servers and from a cluster, and into a ring that loses a node meanwhile. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, describe, test } from 'node:test';
+import { FAR_AHEAD_MS, run, writeEveryType, writeFieldExpiries } from '@torc/testkit/clients/every-type';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { freeRow } from '@torc/testkit/processes/free-ports';
+import { newerServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { Place } from '@torc/testkit/processes/running-torc';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
+import { followUnderWrites, SOURCE_FLAGS } from './follow-under-writes.ts';
+import { assertSameDatabase } from './source-writes.ts';
+
+const LIMIT_MS = 120_000;
+const SERVERS = [
+  newerServer('redis-server', '6.2', 'TORC_REDIS_6'),
+  newerServer('redis-server', '8.8', 'TORC_REDIS_8'),
+  newerServer('valkey-server', '9.1', 'TORC_VALKEY_9'),
+];
+
+describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
+  const place = new Place();
+  after(() => place.remove());
+
+  for (const { name, program, missing } of SERVERS) {
+    test(`loads every type from ${name}, and follows it`, { skip: missing }, async () => {
+      await using redis = await RedisProcess.startProgram(program, ...SOURCE_FLAGS);
+      const port = await place.node();
+      using source = await RawClient.connect(redis.port);
+      using target = await RawClient.connect(port);
+      await writeEveryType(source);
+      if (!name.endsWith('6.2')) await writeFieldExpiries(source);
+      const { code, err } = await place.sh(`torc import redis://127.0.0.1:${redis.port}`, port);
+      assert.equal(code, 1);
+      assert.match(err, /^db 0, key "stream:large": left out pending entries/m);
+      await run(source, 'XACK', 'stream:large', 'workers', '1000-1', '141000-5001');
+      await assertSameDatabase(redis.port, port, 0);
+      for (const client of [source, target]) await run(client, 'FLUSHALL');
+      await followUnderWrites(place, redis.port, port);
+    });
+  }
+
+  test('--follow keeps a key whose expiry was extended while the target lagged', async () => {
+    await using redis = await RedisProcess.start(...SOURCE_FLAGS);
+    const port = await place.node();
+    using source = await RawClient.connect(redis.port);
+    const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(port)];
+    const importer = await place.start(/^following: the snapshot/m, ...args);
+    importer.child.kill('SIGSTOP');
+    const commands = [['MULTI'], ['SET', 'a', 'x', 'PX', 500], ['APPEND', 'a', 'y'], ['PEXPIREAT', 'a', FAR_AHEAD_MS]];
+    for (const words of [...commands, ['SET', 'clock', '', 'PX', 600], ['EXEC']]) await run(source, ...words);
+    await until(
+      'the first expiry passes',
+      LIMIT_MS,
+      async () => (await run(source, 'GET', 'clock')) === null || undefined,
+    );
+    importer.child.kill('SIGCONT');
+    assert.equal(await importer.stop(), 0, importer.output);
+    await assertSameDatabase(redis.port, port, 0);
+  });
+
+  test('--follow fails if the source has lost the changes that it missed', async () => {
+    await using redis = await RedisProcess.start('--repl-diskless-sync-delay', '0', '--repl-backlog-size', '16kb');
+    using source = await RawClient.connect(redis.port);
+    const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(await place.node())];
+    const importer = await place.start(/^following: the snapshot/m, ...args);
+    importer.child.kill('SIGSTOP');
+    await run(source, 'CLIENT', 'KILL', 'TYPE', 'replica');
+    for (let count = 0; count < 100; count += 1) await run(source, 'SET', 'a', 'x'.repeat(10_000));
+    importer.child.kill('SIGCONT');
+    assert.equal(await importer.ended, 1);
+    assert.match(importer.output, /no longer has the changes.*repl-backlog-size/);
+  });
+
+  test('reads all masters of a cluster', async () => {
+    const busPort = await freeRow(2);
+    const start = (at: number): Promise<RedisProcess> =>
+      RedisProcess.start(...SOURCE_FLAGS, '--cluster-enabled', 'yes', '--cluster-port', String(busPort + at));
+    await using first = await start(0);
+    await using second = await start(1);
+    using one = await RawClient.connect(first.port);
+    using two = await RawClient.connect(second.port);
+    await run(one, 'CLUSTER', 'ADDSLOTSRANGE', 0, 8191);
+    await run(two, 'CLUSTER', 'ADDSLOTSRANGE', 8192, 16_383);
+    await run(one, 'CLUSTER', 'MEET', '127.0.0.1', second.port, busPort + 1);
+    for (const client of [one, two]) {
+      const isUp = async (): Promise<boolean> => textOf(await run(client, 'CLUSTER', 'INFO')).includes('state:ok');
+      await until('the cluster is up', LIMIT_MS, async () => (await isUp()) || undefined);
+      // Each master accepts its own keys, and redirects the others.
+      await Promise.all(Array.from({ length: 500 }, (_, at) => client.command('SET', `key:${at}`, String(at))));
+    }
+    const port = await place.node();
+    const command = `torc import redis://127.0.0.1:${first.port}`;
+    const { code, text, err } = await place.sh(`${command} --verify`, port);
+    assert.equal(code, 0, err);
+    assert.match(text, /^imported 500 keys .*\nverified 500 keys/m);
+    assert.match((await place.sh(`${command} --follow`, port)).err, /--follow needs a single server/);
+    await run(one, 'CLUSTER', 'SETSLOT', 5, 'MIGRATING', textOf(await run(two, 'CLUSTER', 'MYID')));
+    assert.match((await place.sh(`${command} --replace`, port)).err, /is moving slots/);
+  });
+
+  test('writes each element once, although the node that it was given is killed', async () => {
+    await using ring = await TorcRing.start(3);
+    const value = Array.from({ length: 3000 }, (_, at) => String(at));
+    const entries = value.map((n) => ({ id: `1-${n}`, fields: { n } }));
+    const records = Array.from({ length: 60 }, (_, at) => [
+      { key: `list:${at}`, type: 'list', value },
+      { key: `stream:${at}`, type: 'stream', value: entries },
+      ...value.slice(0, 300).map((n) => ({ key: `${at}:${n}`, value: n })),
+    ]).flat();
+    writeFileSync(join(place.folder, 'keys.jsonl'), records.map((record) => JSON.stringify(record)).join('\n'));
+    using target = await RawClient.connect(ring.node(2).port);
+    const importing = place.sh('torc import keys.jsonl --verify', ring.node(1).port);
+    await until(
+      'the import is under way',
+      LIMIT_MS,
+      async () => (await run(target, 'EXISTS', 'list:3')) === 1 || undefined,
+    );
+    await ring.node(1).kill();
+    const { code, text, err } = await importing;
+    assert.equal(code, 0, err);
+    assert.match(text, /^verified 18,120 keys/m);
+  });
+
+  test('--follow ends equal in a ring that loses a node', async () => {
+    await using ring = await TorcRing.start(3, () => '', '--unsharded', '1-15');
+    await using redis = await RedisProcess.start(...SOURCE_FLAGS);
+    await followUnderWrites(place, redis.port, ring.node(1).port, async () => {
+      await ring.node(2).kill();
+      await ring.failedOver();
+    });
+  });
+});

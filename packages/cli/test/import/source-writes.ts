@@ -1,0 +1,102 @@
+/** Seeded writes to a Redis server that is being followed, and the comparison of source and target afterwards. */
+import assert from 'node:assert/strict';
+import { contentsOf, FAR_AHEAD_MS, type KeyContents, run } from '@torc/testkit/clients/every-type';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+
+type Words = readonly (string | number)[];
+
+/**
+ * Most of these commands give another result if they are lost, repeated or reordered. The keys are few and in different
+ * slots, so that replayed commands and copied keys meet. Commands that an older server rejects do no harm.
+ */
+export class SourceWrites {
+  #state: number;
+
+  constructor(seed: number) {
+    this.#state = seed;
+  }
+
+  /** Sends `count` groups of commands, in databases 0 and 1. */
+  async send(client: RawClient, count: number): Promise<void> {
+    const commands = Array.from({ length: count }, () => this.#group()).flat();
+    await Promise.all(commands.map((words) => client.command(...words.map(String))));
+  }
+
+  #group(): readonly Words[] {
+    const key = (type: string): string => `${type}:${this.#below(6)}`;
+    const any = (): string => key(['n', 's', 'l', 'h', 'set', 'z'][this.#below(6)] as string);
+    const n = this.#below(50);
+    const stream = key('x');
+    const groups: readonly (readonly Words[])[] = [
+      [['SELECT', n % 2]],
+      [['INCRBY', key('n'), n]],
+      [['INCR', 'total']],
+      [['APPEND', key('s'), n]],
+      [['SET', key('s'), n, 'PXAT', FAR_AHEAD_MS]],
+      [['MSET', key('s'), n, key('s'), 'm']],
+      [['RPUSH', key('l'), n, n + 1]],
+      [['LPOP', key('l')]],
+      [['LMOVE', key('l'), key('l'), 'LEFT', 'RIGHT']],
+      [['SORT', key('l'), 'STORE', key('l')]],
+      [['HINCRBY', key('h'), n % 5, 1]],
+      [['HINCRBYFLOAT', key('h'), 'float', 0.5]],
+      [['HPEXPIREAT', key('h'), FAR_AHEAD_MS, 'FIELDS', 1, n % 5]],
+      [['SADD', key('set'), n, n + 1]],
+      [['SPOP', key('set')]],
+      [['SUNIONSTORE', key('set'), key('set'), key('set')]],
+      [['ZINCRBY', key('z'), 0.1, n % 7]],
+      [['ZPOPMIN', key('z')]],
+      [['GEOADD', 'places', n, n, `place ${n % 4}`]],
+      [['PFADD', 'visitors', n]],
+      [
+        ['XADD', stream, '*', 'n', n],
+        ['XGROUP', 'CREATE', stream, 'g', 0],
+      ],
+      [['XREADGROUP', 'GROUP', 'g', `c${n % 2}`, 'COUNT', 1, 'STREAMS', stream, '>']],
+      [['PEXPIREAT', any(), FAR_AHEAD_MS + n * 100_000]],
+      [['PERSIST', any()]],
+      [['RENAME', key('n'), key('n')]],
+      [['COPY', key('l'), key('l'), 'DB', n % 2, 'REPLACE']],
+      [['MOVE', key('z'), n % 2]],
+      [n < 10 ? ['DEL', any(), any()] : ['PING']],
+      [['MULTI'], ['DECRBY', key('n'), n], ['INCRBY', key('n'), n], ['EXEC']],
+      [['EVAL', "return redis.call('RPUSH', KEYS[1], redis.call('INCR', KEYS[2]))", 2, key('l'), key('n')]],
+    ];
+    return groups[this.#below(groups.length)] as readonly Words[];
+  }
+
+  #below(bound: number): number {
+    this.#state = (this.#state * 48_271) % 0x7fffffff;
+    return this.#state % bound;
+  }
+}
+
+/** Reads a database, without the details of streams that an import does not keep or that Redis does not replicate. */
+export async function importedContents(port: number, db: number): Promise<Map<string, KeyContents>> {
+  using client = await RawClient.connect(port);
+  await run(client, 'SELECT', db);
+  const contents = await contentsOf(client);
+  for (const { value } of contents.values()) {
+    if (typeof value !== 'object' || !('groups' in value)) continue;
+    for (const group of value.groups.values()) {
+      Object.assign(group, { entriesRead: null });
+      for (const consumer of group.consumers.values()) Object.assign(consumer, { seenAtMs: '' });
+    }
+  }
+  return contents;
+}
+
+export async function assertSameDatabase(
+  sourcePort: number,
+  targetPort: number,
+  db: number,
+  targetDb = db,
+): Promise<void> {
+  const [source, target] = await Promise.all([
+    importedContents(sourcePort, db),
+    importedContents(targetPort, targetDb),
+  ]);
+  assert.ok(source.size > 0, `database ${db} of the source is empty`);
+  assert.deepEqual([...target.keys()].sort(), [...source.keys()].sort());
+  for (const [key, contents] of source) assert.deepEqual({ key, ...target.get(key) }, { key, ...contents });
+}
