@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Crc64 } from '../../src/encodings/crc64.ts';
-import { RdbReader } from '../../src/read/rdb-reader.ts';
+import { RdbReader, startsAsRdb } from '../../src/read/rdb-reader.ts';
 import { RdbOutput } from '../../src/write/rdb-output.ts';
 import { writeStreamNode } from '../../src/write/stream-node-writer.ts';
 import { fuzz, largestAllocation } from './fuzzing.ts';
@@ -101,6 +101,11 @@ test('the header decides what the type 22 and the opcode 243 mean', () => {
   const metadata = `f3 01 01020304 02 05 00  00 'k' 'v'  00 'next' 'v'`;
   assert.deepEqual(lossesIn(eventsOf(fileOf(metadata))), ['omitted k: metadata of a module']);
   assert.throws(() => eventsOf(fileOf(metadata, 'VALKEY080')), /while it was importing slots/);
+});
+
+test('the first six bytes tell an RDB file from others', () => {
+  const starts = ['REDIS0', 'VALKEY', 'REDIS ', '{"key"'].map((start) => startsAsRdb(Buffer.from(start)));
+  assert.deepEqual(starts, [true, true, false, false]);
 });
 
 test('other files and newer versions are rejected by name', () => {
