@@ -189,11 +189,11 @@ export class RecordStore {
     }
     into.live = true;
     into.bytes = bytes;
-    into.words = words;
     into.valueStart = winnerValueAt(bytes, start);
     into.valueEnd = into.valueStart + winnerValueBytes(bytes, start);
     into.expiresAtMs = expiresAtMs;
     into.type = winnerType(bytes, start);
+    into.words = words ?? (into.type === STRING ? undefined : this.#engine.lend(view));
     return true;
   }
 

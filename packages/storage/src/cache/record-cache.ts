@@ -10,7 +10,7 @@
  * Invariants:
  * 1. Between calls, `bytes` (chunks and hash tables) never exceeds the limit.
  * 2. After `put` or `remove`, no older record of that key is found, even if `put` did not cache the new one.
- * 3. A ref and its bytes are valid until the next `put`, `clear` or `resize`.
+ * 3. A ref and its bytes are valid until the next `put`, `clear` or `resize`. After `lend`, the bytes stay valid.
  */
 import { type EngineKey, KEY_PREFIX_BYTES } from '../key.ts';
 import { entryBytes, MAX_CHUNK_BYTES, RecordLog, refBehind } from './record-log.ts';
@@ -100,6 +100,11 @@ export class RecordCache {
     return this.#log.recordEnd(ref);
   }
 
+  /** Returns a DataView of `bytesOf(ref)`, and guarantees that the record in those bytes is never overwritten. */
+  lend(ref: number): DataView {
+    return this.#log.lend(ref);
+  }
+
   /** Caches a copy of the record in `[start, end)`. The source must not be this cache's own memory. */
   put(key: EngineKey, hash: number, record: Uint8Array, start: number, end: number): void {
     const length = entryBytes(KEY_PREFIX_BYTES + key.end - key.start, end - start);
@@ -161,7 +166,7 @@ export class RecordCache {
     while (!log.fits(length)) {
       if (this.bytes + this.#chunkBytes <= this.#limitBytes && log.canAddChunk) log.addChunk(this.#chunkBytes);
       else if (log.chunks === 0) return false;
-      else if (log.chunkBytes(log.oldestChunk) === this.#chunkBytes) log.turnOldest(this.#empty(MAX_KEPT_SHARE));
+      else if (log.chunkBytes(log.oldestChunk) === this.#chunkBytes) this.#reuseOldest();
       else this.#dropOldest();
     }
     this.#index.shrinkNext();
@@ -196,6 +201,11 @@ export class RecordCache {
       }
     }
     return kept;
+  }
+
+  #reuseOldest(): void {
+    this.#log.reclaimOldest();
+    this.#log.turnOldest(this.#empty(MAX_KEPT_SHARE));
   }
 
   #dropOldest(): void {

@@ -11,7 +11,7 @@
  *     u32  reference bit: 1 if the entry was read since it was written or moved, else 0
  *     engine key, record
  */
-import { copyBytes, equalBytes, readU32, writeU32 } from '@torc/base/bytes';
+import { copyBytes, equalBytes, readU32, wordsOf, writeU32 } from '@torc/base/bytes';
 import { type EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
 
 export const ENTRY_HEAD_BYTES = 16;
@@ -27,6 +27,8 @@ const NO_BYTES = new Uint8Array(0);
 export class RecordLog {
   /** Indexed by chunk number. Unused numbers hold an empty array. */
   readonly #chunks: Uint8Array[] = [];
+  /** A DataView of each chunk that has been lent since it was last reused. */
+  readonly #lent: (DataView | undefined)[] = [];
   readonly #filled: number[] = [];
   readonly #unused: number[] = [];
   /** Chunk numbers, oldest first. The last is being filled. */
@@ -62,6 +64,7 @@ export class RecordLog {
   addChunk(bytes: number): void {
     const chunk = this.#unused.pop() ?? this.#chunks.length;
     this.#chunks[chunk] = new Uint8Array(bytes);
+    this.#lent[chunk] = undefined;
     this.#filled[chunk] = firstOffset(chunk);
     this.#order.push(chunk);
     this.#bytes += bytes;
@@ -72,7 +75,21 @@ export class RecordLog {
     const chunk = this.#order.shift() as number;
     this.#bytes -= this.chunkBytes(chunk);
     this.#chunks[chunk] = NO_BYTES;
+    this.#lent[chunk] = undefined;
     this.#unused.push(chunk);
+  }
+
+  /** Returns a DataView of the entry's chunk. The records that are now in that memory will never be overwritten. */
+  lend(ref: number): DataView {
+    return (this.#lent[ref >>> OFFSET_BITS] ??= wordsOf(this.bytesOf(ref)));
+  }
+
+  /** Prepares the oldest chunk for reuse. If it was lent, it moves to new memory, and its borrowers keep the old. */
+  reclaimOldest(): void {
+    const chunk = this.oldestChunk;
+    if (this.#lent[chunk] === undefined) return;
+    this.#chunks[chunk] = (this.#chunks[chunk] as Uint8Array).slice();
+    this.#lent[chunk] = undefined;
   }
 
   /**

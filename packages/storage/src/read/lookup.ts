@@ -57,6 +57,8 @@ export class Lookup {
    * caches.
    */
   #wasNew = false;
+  /** The address at which the last lookup found its record in the last flushed memtable or the record cache. */
+  #cachedRef = 0;
 
   constructor(parts: LookupParts) {
     this.#parts = parts;
@@ -83,6 +85,12 @@ export class Lookup {
     view.pendingBatch = this.#parts.pending.below;
     this.#wasNew = true;
     return ABSENT;
+  }
+
+  /** Implements `Engine.lend`. */
+  lend({ from }: RecordView): DataView | undefined {
+    if (from === FROM_RECORD_CACHE) return this.#parts.records.lend(this.#cachedRef);
+    return from === FROM_KEPT ? this.#parts.memtables.kept?.wordsOf(this.#cachedRef) : undefined;
   }
 
   /** Implements `Engine.fetch`. */
@@ -121,12 +129,12 @@ export class Lookup {
       return showEntry(view, memtable, ref, FROM_FROZEN);
     }
     if (memtables.kept !== undefined) {
-      const ref = findKept(memtables.kept, key);
+      const ref = (this.#cachedRef = findKept(memtables.kept, key));
       trace?.keptMemtable(ref === 0 ? 'absent' : 'hit');
       if (ref !== 0) return showEntry(view, memtables.kept, ref, FROM_KEPT);
     }
     if (records.count > 0) {
-      const ref = records.find(key, this.#hash(key));
+      const ref = (this.#cachedRef = records.find(key, this.#hash(key)));
       trace?.recordCache(ref === 0 ? 'absent' : 'hit');
       if (ref !== 0)
         return show(view, records.bytesOf(ref), records.recordAt(ref), records.recordEnd(ref), FROM_RECORD_CACHE);

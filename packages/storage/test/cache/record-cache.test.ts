@@ -115,3 +115,22 @@ test('tables grown by small records become small again when large ones come', ()
   assert.ok(small > 50_000 && cache.count > 400, `${small} and ${cache.count}`);
   assert.ok(cache.bytes > 3.4 * MIB && cache.count * 8_000 > 3.2 * MIB, `${cache.count} of 8 KB`);
 });
+
+test('a lent record stays intact after its chunk has been reused, and the cache still serves the moved entry', () => {
+  const cache = new RecordCache(64 * 1024);
+  put(cache, 'first', 100);
+  const record = new Uint8Array(100).fill(7);
+  cache.put(key, aim('lent'), record, 0, record.length);
+  const recordOf = (ref: number) => cache.bytesOf(ref).subarray(cache.recordAt(ref), cache.recordEnd(ref));
+  const ref = cache.find(key, aim('lent'));
+  const [borrowed, words] = [recordOf(ref), cache.lend(ref)];
+  assert.equal(words.getUint8(cache.recordAt(ref)), 7);
+  for (let n = 0; n < 5000; n += 1) {
+    put(cache, `cold ${n}`, 100);
+    const now = cache.find(key, aim('lent'));
+    assert.deepEqual(recordOf(now), record);
+    assert.equal(cache.lend(now).buffer, cache.bytesOf(now).buffer);
+  }
+  assert.deepEqual(borrowed, record);
+  assert.ok(!has(cache, 'first'));
+});

@@ -77,7 +77,7 @@ export class StoredPages {
     const key = this.#key.aim(db, id, number);
     this.lookups += 1;
     const ref = copies ? 0 : this.#entries.find(memtable, this.#key, id, number);
-    if (ref === 0) return this.#readCopy(key);
+    if (ref === 0) return this.#readBelow(key, copies);
     const bytes = memtable.bytesOf(ref);
     const start = memtable.recordAt(ref);
     if (winnerType(bytes, start) !== PAGE) return undefined;
@@ -85,7 +85,7 @@ export class StoredPages {
     return new ByteRange(bytes, memtable.wordsOf(ref), valueAt, valueAt + winnerValueBytes(bytes, start));
   }
 
-  #readCopy(key: EngineKey): ByteRange | undefined {
+  #readBelow(key: EngineKey, copies: boolean): ByteRange | undefined {
     const view = this.#view;
     this.#hasMissed = true;
     const isFound = this.#engine.read(key, view);
@@ -93,7 +93,9 @@ export class StoredPages {
     const { bytes, start } = view;
     if (!isFound || winnerType(bytes, start) !== PAGE) return undefined;
     const valueAt = winnerValueAt(bytes, start);
-    return this.copy(bytes, valueAt, valueAt + winnerValueBytes(bytes, start));
+    const valueEnd = valueAt + winnerValueBytes(bytes, start);
+    const words = copies ? undefined : this.#engine.lend(view);
+    return words === undefined ? this.copy(bytes, valueAt, valueEnd) : new ByteRange(bytes, words, valueAt, valueEnd);
   }
 
   /** Returns the key of the page whose lookup has just thrown, if the last lookup did. */
