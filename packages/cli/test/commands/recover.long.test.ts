@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { RawClient } from '@torc/testkit/clients/raw-client';
 import { memberProcesses } from '../member-processes.ts';
 
 test('it names what may be missing, and goes on with what is left only when told to', {
@@ -12,6 +13,12 @@ test('it names what may be missing, and goes on with what is left only when told
   const well = 'until torc status; do sleep 0.5; done';
   const [first, second] = await Promise.all([start(1), start(2), start(3)]);
   await run(`${well}; until torc put greeting hello --level all; do sleep 0.5; done`, 0);
+  const jobs = Array.from({ length: 2000 }, (_, n) => `job-${n}`);
+  {
+    using client = await RawClient.connect(port);
+    assert.equal(await client.command('RPUSH', 'jobs', ...jobs), jobs.length);
+  }
+  await run('until torc converge; do sleep 0.5; done', 0);
   assert.match(await run('torc recover --accept-loss', 0), /^Nothing to recover/);
 
   assert.deepEqual(await Promise.all([first.stop(), second.stop()]), [0, 0]);
@@ -31,4 +38,7 @@ test('it names what may be missing, and goes on with what is left only when told
   assert.deepEqual([recovered, stuck], [partitions.length, 0]);
   await run(well, 0);
   assert.match(await run(`torc get greeting --level one --port ${port}`, 0), /^hello/);
+  const list = await run(`torc get jobs --limit ${jobs.length} --level one --port ${port}`, 0);
+  assert.deepEqual(list.match(/job-\d+/g), jobs);
+  await run('torc verify', 0);
 });
