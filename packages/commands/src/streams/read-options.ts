@@ -22,8 +22,8 @@ export function streamKeys(args: CommandArgs): number[] {
     if (isWord(args, arg, 'group')) arg += 3;
     else arg += isWord(args, arg, 'count') || isWord(args, arg, 'block') ? 2 : 1;
   }
-  const rest = args.count - arg - 1;
-  return Array.from({ length: rest > 0 && rest % 2 === 0 ? rest / 2 : 0 }, (_, index) => arg + 1 + index);
+  // Like Redis, round down if an ID is missing. The command then fails, but only after the check of its permissions.
+  return Array.from({ length: Math.max(0, args.count - arg - 1) >>> 1 }, (_, index) => arg + 1 + index);
 }
 
 export function parseReadOptions(args: CommandArgs, hasGroup: boolean, isScript = false): ReadOptions {

@@ -37,12 +37,6 @@ function isLoneMerge(command: readonly Buffer[]): boolean {
   return command.length === 2 && String(command[0]) === 'pfmerge';
 }
 
-/** Torc finds no keys in an XREAD or XREADGROUP with more IDs than keys, or fewer. Both servers reject the call. */
-function isUnbalancedRead(command: readonly Buffer[]): boolean {
-  const streamsAt = command.findIndex((word) => /^streams$/i.test(String(word)));
-  return String(command[0]).startsWith('xread') && streamsAt > 0 && (command.length - streamsAt) % 2 === 0;
-}
-
 describe('rights are those of redis-server', {
   skip: againstRedis ? 'Torc is what is compared' : redisServerMissing,
 }, () => {
@@ -109,9 +103,7 @@ describe('rights are those of redis-server', {
     };
     const madeUp = keyed.flatMap((row) => Array.from({ length: 16 }, () => make(row)));
     // In Redis `%R~*` does not cover the empty key; in Torc it does.
-    const commands = madeUp.filter(
-      (command) => command.every(({ length }) => length > 0) && !isLoneMerge(command) && !isUnbalancedRead(command),
-    );
+    const commands = madeUp.filter((command) => command.every(({ length }) => length > 0) && !isLoneMerge(command));
     for (const keys of ['', '%R~*', '%W~*', '%R~[a-b]* %W~[b-z]*', '~?', '%R~a* (+@all %W~*)']) {
       await setUser(['+@all', ...keys.split(' ')]);
       await compare(commands, keys);

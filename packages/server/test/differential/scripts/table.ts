@@ -59,6 +59,12 @@ export const TABLE: Script = {
 
 const SINCE_7_2: ReadonlySet<string> = new Set(['client|setinfo', 'client|no-touch']);
 
+/** Redis's texts for these start with the O(1) of finding the key, which would mislead if it stood alone. */
+const OWN_COMPLEXITY: ReadonlyMap<string, string> = new Map([
+  ['dump', 'O(N)'],
+  ['restore', 'O(N log N)'],
+]);
+
 /**
  * Compares COMMAND DOCS. `since` and `group` must be equal. Torc's `complexity` must be a prefix of Redis's, which adds
  * an explanation. Collections are exempt, because Torc stores them in trees.
@@ -72,9 +78,9 @@ async function compareDocs(judge: Judge): Promise<void> {
     for (const field of ['since', 'group'])
       assert.equal(ours.get(field)?.text, other.get(field)?.text, `${name}: ${field}`);
     const [complexity, explained] = [ours.get('complexity')?.text ?? '', other.get('complexity')?.text ?? ''];
-    const isComparable = suiteOf(name) === undefined && name !== 'dump' && name !== 'restore';
+    const isComparable = suiteOf(name) === undefined;
     assert.ok(
-      !isComparable || explained.startsWith(complexity),
+      !isComparable || (OWN_COMPLEXITY.get(name) ?? explained).startsWith(complexity),
       `${name}: ${complexity} is not the head of ${explained}`,
     );
     const has = (fields: Map<string, ReplyTree>): boolean => (fields.get('arguments')?.parts.length ?? 0) > 0;
