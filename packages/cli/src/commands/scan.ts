@@ -88,14 +88,26 @@ async function* keysOfType(flags: ScanFlags, prefix: Uint8Array, type: string): 
     .toString('latin1')
     .replaceAll(/[*?[\\]/g, '\\$&');
   const options = ['MATCH', Buffer.from(`${escaped}*`, 'latin1'), 'TYPE', type, 'COUNT', '4096'];
+  // With `--key-scope node`, SCAN covers only this node. An older release or a restricted user has nothing else.
+  const name = (await hasRingScan(flags)) ? 'TORC.SCAN' : 'SCAN';
   let cursor = '0';
   do {
-    const reply = await ask(flags, ['SCAN', cursor, ...options]);
-    if (reply instanceof ErrorReply) throw new AskError(`SCAN: ${reply.text}`);
+    const reply = await ask(flags, [name, cursor, ...options]);
+    if (reply instanceof ErrorReply) throw new AskError(`${name}: ${reply.text}`);
     const [next, keys] = reply as [Uint8Array, Uint8Array[]];
     for (const key of keys) yield Buffer.from(key);
     cursor = Buffer.from(next).toString();
   } while (cursor !== '0');
+}
+
+async function hasRingScan(flags: ScanFlags): Promise<boolean> {
+  try {
+    const reply = await ask(flags, ['TORC.SCAN', '0', 'COUNT', '1']);
+    return !(reply instanceof ErrorReply && reply.text.startsWith('ERR unknown command'));
+  } catch (error) {
+    if (!(error instanceof AskError && error.message.includes('NOPERM'))) throw error;
+    return false;
+  }
 }
 
 /**

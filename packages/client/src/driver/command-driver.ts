@@ -6,7 +6,7 @@ import type { Level } from '@torc/base/level';
 import { hexText, idText } from '@torc/base/hex';
 import type { Call } from '../api/call.ts';
 import type { Applied, MessageSink, Reading, Resolution, StoreDriver, Topics, WriteHow } from '../api/driver.ts';
-import { TorcError } from '../api/errors.ts';
+import { TorcError, type TorcErrorCode } from '../api/errors.ts';
 import type { RawCommand } from '../api/raw-command.ts';
 import type { ScriptValue } from '../api/script-value.ts';
 import {
@@ -23,6 +23,8 @@ import {
 import type { Argument, Channel, Request } from './channel.ts';
 
 const PAGE_KEYS = 1000;
+/** TORC.SCAN fails with these on an older release, for a user who may only SCAN, and rather than repeat keys. */
+const NEEDS_PLAIN_SCAN: ReadonlySet<TorcErrorCode> = new Set(['unsupported', 'denied', 'invalid']);
 
 export interface DriverOptions {
   readonly readLevel?: Level | undefined;
@@ -77,14 +79,21 @@ export class CommandDriver implements StoreDriver {
   async *pages(prefix: Uint8Array, beginCall: () => Call): AsyncGenerator<readonly Uint8Array[], void, undefined> {
     const match = prefix.length === 0 ? [] : ['MATCH', globOf(prefix)];
     let cursor = '0';
-    do {
+    const pageBy = (name: string): Promise<ReturnType<typeof pageOf>> => {
       const call = beginCall();
       const level = call.level ?? this.#options.readLevel;
       const connectionLevel = this.#channel.isPlain ? undefined : (level ?? 'quorum');
-      const args = ['SCAN', cursor, ...match, 'COUNT', String(PAGE_KEYS)];
-      const page = await call.run(() =>
-        this.#ask(call, { key: undefined, args, mayRepeat: true, connectionLevel }, pageOf),
-      );
+      const args = [name, cursor, ...match, 'COUNT', String(PAGE_KEYS)];
+      return call.run(() => this.#ask(call, { key: undefined, args, mayRepeat: true, connectionLevel }, pageOf));
+    };
+    // With `--key-scope node`, SCAN covers only the node that answers. Both commands have the same cursors.
+    let name = this.#channel.isPlain ? 'SCAN' : 'TORC.SCAN';
+    do {
+      const page = await pageBy(name).catch((error: unknown) => {
+        if (name === 'SCAN' || !(error instanceof TorcError && NEEDS_PLAIN_SCAN.has(error.code))) throw error;
+        name = 'SCAN';
+        return pageBy(name);
+      });
       cursor = page.cursor;
       const keys = page.keys.filter((key) =>
         equalBytes(key, 0, Math.min(key.length, prefix.length), prefix, 0, prefix.length),

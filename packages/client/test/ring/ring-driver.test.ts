@@ -161,7 +161,28 @@ describe('where it goes', () => {
     };
     await machine.drive(walk());
     assert.deepEqual(keys, ['a*1', 'a*2']);
-    assert.deepEqual(commands(machine), ['a:1 SCAN 0 MATCH a\\** COUNT 1000', 'a:1 SCAN 17 MATCH a\\** COUNT 1000']);
+    assert.deepEqual(commands(machine), [
+      'a:1 TORC.SCAN 0 MATCH a\\** COUNT 1000',
+      'a:1 TORC.SCAN 17 MATCH a\\** COUNT 1000',
+    ]);
+  });
+
+  it('a scan continues with SCAN if a node lacks TORC.SCAN, or the user may not run it', async () => {
+    for (const refusal of ["-ERR unknown command 'TORC.SCAN'\r\n", '-NOPERM no permissions\r\n']) {
+      const { machine, store } = await begin(([name, cursor]) =>
+        name === 'SCAN' ? `*2\r\n$1\r\n${cursor === '0' ? 7 : 0}\r\n*1\r\n$1\r\n${cursor}\r\n` : refusal,
+      );
+      const keys: string[] = [];
+      const walk = async (): Promise<void> => {
+        for await (const key of store.scan()) keys.push(String(key));
+      };
+      await machine.drive(walk());
+      assert.deepEqual(keys, ['0', '7']);
+      assert.deepEqual(
+        commands(machine).map((line) => line.split(' ')[1]),
+        ['TORC.SCAN', 'SCAN', 'SCAN'],
+      );
+    }
   });
 });
 
