@@ -32,6 +32,8 @@ interface Report {
   readonly lossCounts: Partial<Record<LossKind, number>>;
   /** The first `MAX_REPORTED_LOSSES`. Standard error has all of them. */
   readonly losses: { kind: LossKind; db: number | null; key: JsonBytes | null; detail: string }[];
+  /** The first keys that are in the file, but that not every server can read. */
+  readonly warnings: { db: number; key: JsonBytes; detail: string }[];
 }
 
 const MAX_REPORTED_LOSSES = 1000;
@@ -92,8 +94,14 @@ function formatOf(path: string): keyof typeof FORMATS {
 async function write(file: ExportFile, format: ExportFormat, flags: ExportFlags): Promise<Report> {
   const dbs = parseDatabaseList(flags.databases);
   const expectedKeys = await estimateKeys(flags, dbs);
-  const report: Report = { keys: 0, libraries: 0, bytes: 0, lossCounts: {}, losses: [] };
-  const exporter = new Exporter(file, format, (loss) => progress.note(addLoss(report, loss)));
+  const report: Report = { keys: 0, libraries: 0, bytes: 0, lossCounts: {}, losses: [], warnings: [] };
+  const exporter = new Exporter(file, format, {
+    onLoss: (loss) => progress.note(addLoss(report, loss)),
+    onWarning({ db, name }, detail) {
+      if (report.warnings.length < MAX_REPORTED_LOSSES) report.warnings.push({ db, key: jsonBytes(name), detail });
+      progress.note(`warning: key ${quoted(name)} in database ${db}: ${detail}`);
+    },
+  });
   const progress = showProgress('exporting', () => {
     const { keyCount } = exporter;
     const totalBytes = keyCount > 0 && expectedKeys > keyCount ? (file.sizeBytes * expectedKeys) / keyCount : undefined;

@@ -1,7 +1,9 @@
 /** Turns the serialized values that nodes return into the bytes of an export file. */
 import { CodecError } from '@torc/base/errors';
+import { isDisputedLength } from '@torc/rdb/encodings/listpack';
+import { entryIdText } from '@torc/rdb/entry-id';
 import type { RdbKey } from '@torc/rdb/events';
-import { REDIS_7_4_VERSION } from '@torc/rdb/format';
+import { REDIS_7_0_VERSION, REDIS_7_4_VERSION, TYPE } from '@torc/rdb/format';
 import { ValueReader } from '@torc/rdb/read/value-reader';
 import { RdbWriter } from '@torc/rdb/write/rdb-writer';
 import { JsonLinesEncoder } from '../json-lines/encoder.ts';
@@ -12,9 +14,9 @@ export interface ExportFormat {
   library(code: Uint8Array): Iterable<Uint8Array>;
   /**
    * Returns a function that encodes each part of the key's value in turn. It throws a `CodecError` if the format cannot
-   * hold the value.
+   * hold the value, and calls `warn` if some readers of the format will fail on it.
    */
-  key(key: RdbKey): (part: Uint8Array) => Iterable<Uint8Array>;
+  key(key: RdbKey, warn: (detail: string) => void): (part: Uint8Array) => Iterable<Uint8Array>;
   /** Returns a function that restores the present state, for use when the file is truncated. */
   savepoint(): () => void;
   end(): Iterable<Uint8Array>;
@@ -26,13 +28,30 @@ export function rdbFormat(): ExportFormat {
     keepsFieldExpiries: false,
     start: () => [writer.header()],
     library: (code) => [writer.library(code)],
-    key(key) {
+    key(key, warn) {
       let partCount = 0;
-      return (part) => [partCount++ === 0 ? writer.key(key, part) : writer.more(part)];
+      let stream: ValueReader | undefined;
+      return (part) => {
+        const isFirst = partCount++ === 0;
+        if (isFirst && part[0] === TYPE.stream2) stream = new ValueReader(REDIS_7_0_VERSION, key);
+        if (stream !== undefined) checkEntries(stream, part, warn);
+        return [isFirst ? writer.key(key, part) : writer.more(part)];
+      };
     },
     savepoint: () => writer.savepoint(),
     end: () => [writer.end()],
   };
+}
+
+function checkEntries(stream: ValueReader, part: Uint8Array, warn: (detail: string) => void): void {
+  stream.push(part);
+  for (let event = stream.next(); event !== undefined; event = stream.next()) {
+    for (const { id, strings } of event.kind === 'entries' ? event.entries : []) {
+      const length = strings.find((string) => isDisputedLength(string.length))?.length.toLocaleString('en');
+      if (length === undefined) continue;
+      warn(`its entry ${entryIdText(id)} has a string of ${length} bytes, which crashes Redis 8.8 and Valkey 9.1`);
+    }
+  }
 }
 
 export function jsonLinesFormat(): ExportFormat {

@@ -20,6 +20,12 @@ export interface Loss {
   readonly detail: string;
 }
 
+export interface ExportListener {
+  onLoss(loss: Loss): void;
+  /** The key is in the file, but not every server can read it. */
+  onWarning(key: { readonly db: number; readonly name: Uint8Array }, detail: string): void;
+}
+
 const READ_AHEAD_KEYS = 128;
 const MAX_ATTEMPTS = 5;
 
@@ -31,13 +37,13 @@ export class Exporter {
   libraryCount = 0;
   readonly #file: ExportFile;
   readonly #format: ExportFormat;
-  readonly #onLoss: (loss: Loss) => void;
+  readonly #listener: ExportListener;
   readonly #options: readonly string[];
 
-  constructor(file: ExportFile, format: ExportFormat, onLoss: (loss: Loss) => void) {
+  constructor(file: ExportFile, format: ExportFormat, listener: ExportListener) {
     this.#file = file;
     this.#format = format;
-    this.#onLoss = onLoss;
+    this.#listener = listener;
     this.#options = format.keepsFieldExpiries ? ['FIELDEXPIRIES'] : [];
   }
 
@@ -49,7 +55,7 @@ export class Exporter {
       }
     } catch (error) {
       if (!(error instanceof TorcError && error.code === 'denied')) throw error;
-      this.#onLoss({ kind: 'libraries', detail: `function libraries were not exported: ${error.message}` });
+      this.#listener.onLoss({ kind: 'libraries', detail: `function libraries were not exported: ${error.message}` });
     }
   }
 
@@ -92,7 +98,7 @@ export class Exporter {
       restoreFormat();
       await this.#file.truncate(startBytes);
     }
-    if (loss !== undefined) this.#onLoss(loss);
+    if (loss !== undefined) this.#listener.onLoss(loss);
   }
 
   /** Returns false if the key has changed since `first`. */
@@ -104,7 +110,10 @@ export class Exporter {
   ): Promise<boolean> {
     const { expiresAtMs, expiringFieldCount, siblingCount } = first;
     const key = { db: source.db, name, expiresAtMs };
-    const encode = this.#format.key(key);
+    const warned = { first: '', count: 0 };
+    const encode = this.#format.key(key, (detail) => {
+      if (warned.count++ === 0) warned.first = detail;
+    });
     await this.#file.append(encode(first.bytes));
     for (let cursor = first.next; cursor !== undefined; ) {
       const part = await source.part(name, options, cursor);
@@ -113,12 +122,22 @@ export class Exporter {
       cursor = part.next;
     }
     this.keyCount += 1;
+    if (warned.count > 0) {
+      this.#listener.onWarning(
+        key,
+        warned.count === 1 ? warned.first : `${warned.first} (the first of ${warned.count})`,
+      );
+    }
     if (siblingCount > 1) {
-      this.#onLoss({ kind: 'siblings', key, detail: `only the newest of its ${siblingCount} siblings was exported` });
+      this.#listener.onLoss({
+        kind: 'siblings',
+        key,
+        detail: `only the newest of its ${siblingCount} siblings was exported`,
+      });
     }
     if (expiringFieldCount > 0 && !this.#format.keepsFieldExpiries) {
       const detail = `${expiringFieldCount} of its fields lost their expiry, which JSON Lines would keep`;
-      this.#onLoss({ kind: 'field-expiries', key, detail });
+      this.#listener.onLoss({ kind: 'field-expiries', key, detail });
     }
     return true;
   }

@@ -47,6 +47,7 @@ describe('torc export', { skip: torcOnly || redisServerMissing }, () => {
     const { code, text, err } = await place.sh('torc export all.rdb', port);
     assert.equal(code, 0, err);
     assert.match(text, new RegExp(`^Exported ${2 * contents.size} keys and 1 function library to all.rdb`));
+    assert.match(err, /^warning: key "stream:large" in database 15: its entry 99999999999-9 .* 16,378 bytes/m);
     await using redis = await load('all.rdb');
     using client = await RawClient.connect(redis.port);
     for (const db of [0, 15]) {
@@ -54,6 +55,14 @@ describe('torc export', { skip: torcOnly || redisServerMissing }, () => {
       assert.deepEqual(await contentsOf(client), contents);
     }
     assert.equal(await run(client, 'FCALL', 'one', 0), 1);
+  });
+
+  test('torc scan also lists the keys of all nodes', async () => {
+    await run(torc, 'SELECT', 2);
+    await run(torc, 'MSET', ...Array.from({ length: 100 }, (_, at) => [at, '']).flat());
+    await run(torc, 'SELECT', 0);
+    const { text } = await place.sh('torc scan --db 2 --count && torc scan --db 2 --count --type string', port);
+    assert.equal(text, '100\n100\n');
   });
 
   test('field expiries are named as lost in an RDB file, and kept in JSON Lines', async () => {

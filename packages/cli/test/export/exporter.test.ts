@@ -35,7 +35,10 @@ async function exported(replies: Record<string, ScriptValue[]>): Promise<{ keys:
   const losses: string[] = [];
   try {
     await file.append(format.start());
-    const exporter = new Exporter(file, format, ({ kind, key }) => losses.push(`${String(key?.name)} ${kind}`));
+    const exporter = new Exporter(file, format, {
+      onLoss: ({ kind, key }) => losses.push(`${String(key?.name)} ${kind}`),
+      onWarning: (_, detail) => assert.fail(detail),
+    });
     await exporter.copyKeys(new ExportSource({ command } as Partial<Store> as Store, 2));
     await file.append(format.end());
     await file.commit();

@@ -28,6 +28,13 @@ const END = 0xff;
  */
 const PADDED_SIZES: readonly number[] = [0x3fff, 0x1fffff, 0xfffffff];
 
+const LONG_STRING_HEADER_BYTES = 5;
+
+/** Whether a listpack with a string of this length is unreadable for either Redis 7.0 or the newest servers. */
+export function isDisputedLength(lengthBytes: number): boolean {
+  return PADDED_SIZES.includes(LONG_STRING_HEADER_BYTES + lengthBytes);
+}
+
 export function* listpackItems(bytes: Uint8Array): PackedItems {
   const reader: ByteReader = new ByteReader('listpack', bytes);
   reader.require(reader.u32() === bytes.length, 'wrong size');
