@@ -46,7 +46,7 @@ export function importCommand(): Command {
     .addOption(follow.conflicts(['dryRun', 'replace']))
     .option('--dry-run', 'write nothing; report the keys, and what would not fit', false)
     .option('--verify', 'then read the source again, and compare; with --dry-run, only compare', false)
-    .option('--replace', 'accept databases that have keys, and overwrite keys of the same name', false)
+    .option('--replace', 'accept databases that have keys, and overwrite keys and libraries of the same name', false)
     .option('--map <from:to,...>', 'import databases under other numbers, such as 0:1', parseMoves)
     .option(
       '--only <db,...>',
@@ -74,20 +74,22 @@ async function runImport(text: string, flags: ImportFlags): Promise<number> {
   const server = serverOf(text, flags);
   const source = server === undefined ? fileOf(text, flags) : await sourceAt(server, flags);
   const maxValueBytes = await valueLimitOf(flags);
-  const target = maxValueBytes === undefined ? undefined : new Target(flags);
   const map = new DatabaseMap(
     flags.map ?? new Map(),
     flags.only ?? (server?.db === undefined ? undefined : [server.db]),
   );
   const run = new ImportRun({ map, maxValueBytes: maxValueBytes ?? DEFAULT_VALUE_BYTES, replace: flags.replace });
+  const target = maxValueBytes === undefined ? undefined : new Target(flags, (line) => run.note(line));
   try {
-    return await runPasses(run, source, target, flags.follow ? server : undefined, flags);
+    return await runPasses(run, source, target, flags);
   } catch (error) {
     if (!(error instanceof ImportError || error instanceof CodecError)) throw error;
     const message = safeText(error.message);
     process.stderr.write(`torc: ${message}\n`);
-    if (!flags.dryRun && run.tally.keys > 0)
-      process.stderr.write('torc: the keys imported so far remain in the target\n');
+    if (run.isPartial) {
+      const cure = flags.follow ? 'empty its databases with FLUSHDB first' : 'add --replace';
+      process.stderr.write(`torc: the target has only a part of the data; to import again, ${cure}\n`);
+    }
     if (flags.json) printJson({ error: message, dryRun: flags.dryRun, ...run.tally.summary() });
     return FAILED;
   } finally {
@@ -99,12 +101,13 @@ async function runPasses(
   run: ImportRun,
   source: Source,
   target: Target | undefined,
-  followed: Server | undefined,
-  { dryRun, verify, json }: ImportFlags,
+  { dryRun, follow, verify, json }: ImportFlags,
 ): Promise<number> {
   let summary: Summary | undefined;
   if (target !== undefined && !dryRun) {
-    summary = await (followed === undefined ? run.import(source, target) : run.follow(followed, target));
+    summary = await (follow && source instanceof ServerSource
+      ? run.follow(source, target)
+      : run.import(source, target));
   } else if (!verify) summary = await run.dryRun(source, target);
   if (summary !== undefined && !json) process.stdout.write(summaryText(summary, dryRun));
   const verification = verify && target !== undefined ? await run.verify(source, target) : undefined;

@@ -17,12 +17,16 @@ export class DatabaseMap {
     this.#only = only;
   }
 
+  includes(source: number): boolean {
+    return this.#only?.includes(source) ?? true;
+  }
+
   /**
    * Returns `undefined` for a database that is left out. The result may be beyond the target's databases. Throws if two
    * databases would be merged, because keys of the same name would overwrite each other.
    */
   targetOf(source: number): number | undefined {
-    if (this.#only?.includes(source) === false) return undefined;
+    if (!this.includes(source)) return undefined;
     const target = this.#moves.get(source) ?? source;
     if (target >= DATABASE_COUNT) return target;
     const other = this.#sources.get(target);

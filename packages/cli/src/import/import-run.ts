@@ -1,15 +1,17 @@
 /** The passes of `torc import` over its source: the import or its dry run, following, and verification. */
 import process from 'node:process';
 import { countText } from '../table.ts';
-import { type LiveLine, showProgress } from '../work-progress.ts';
+import { type LiveLine, showProgress, type WorkState } from '../work-progress.ts';
 import type { DatabaseMap } from './database-map.ts';
 import { Follower } from './follow/follower.ts';
+import { ImportError } from './import-error.ts';
 import { KeyFilter } from './key-filter.ts';
 import { IGNORING_SINK } from './key-sink.ts';
 import { KeyVerifier } from './key-verifier.ts';
 import { KeyWriter } from './key-writer.ts';
+import { onInterrupt } from './on-interrupt.ts';
 import { ReplicaLink } from './source/replica-link.ts';
-import type { Server } from './source/server-connection.ts';
+import type { ServerSource } from './source/server-source.ts';
 import type { ReadProgress, Source } from './source/source.ts';
 import { type Summary, Tally } from './tally.ts';
 import { TargetDatabases } from './target/target-databases.ts';
@@ -28,12 +30,25 @@ const FOLLOW_ADVICE = '--follow needs it empty, so empty it with FLUSHDB, or cho
 
 export class ImportRun {
   /** The counts of the import or dry run so far. They are also needed after a failure. */
-  readonly tally: Tally = new Tally((line) => this.#print(line));
+  readonly tally: Tally = new Tally((line) => this.note(line));
   readonly #options: ImportOptions;
+  #isImported = false;
+  #filter: KeyFilter | undefined;
   #line: LiveLine | undefined;
 
   constructor(options: ImportOptions) {
     this.#options = options;
+  }
+
+  /** After a failure: whether the target may have been left with a part of the source. */
+  get isPartial(): boolean {
+    return !this.#isImported && (this.#filter?.hasPassedKeys ?? false);
+  }
+
+  /** Prints a line on standard error, above the progress. */
+  note(line: string): void {
+    if (this.#line === undefined) process.stderr.write(`${line}\n`);
+    else this.#line.note(line);
   }
 
   /** Without a target, only the source is examined. */
@@ -41,7 +56,7 @@ export class ImportRun {
     const { map, maxValueBytes, replace } = this.#options;
     const openDatabase = async (db: number): Promise<void> => {
       if (replace || target === undefined || (await target.countKeys(db, 1)) === 0) return;
-      this.#print(`note: database ${db} of the target has keys, so the import needs --replace or --map`);
+      this.note(`note: database ${db} of the target has keys, so the import needs --replace or --map`);
     };
     const filter = new KeyFilter({ ...IGNORING_SINK, openDatabase }, this.tally, map, maxValueBytes);
     await this.#pass('reading', source, filter, this.tally);
@@ -50,25 +65,31 @@ export class ImportRun {
 
   async import(source: Source, target: Target): Promise<Summary> {
     const { map, maxValueBytes, replace } = this.#options;
-    const writer = new KeyWriter(target, this.tally, new TargetDatabases(target, replace ? undefined : REPLACE_ADVICE));
-    await this.#pass('importing', source, new KeyFilter(writer, this.tally, map, maxValueBytes), this.tally);
+    const databases = new TargetDatabases(target, replace ? undefined : REPLACE_ADVICE);
+    this.#filter = new KeyFilter(new KeyWriter(target, this.tally, databases, replace), this.tally, map, maxValueBytes);
+    await this.#pass('importing', source, this.#filter, this.tally);
+    this.#isImported = true;
     return this.tally.summary();
   }
 
   /** The counts are those of the snapshot. */
-  async follow(server: Server, target: Target): Promise<Summary & { readonly changes: number }> {
+  async follow(source: ServerSource, target: Target): Promise<Summary & { readonly changes: number }> {
     const { tally } = this;
+    const { server } = source;
     const { map, maxValueBytes } = this.#options;
     const databases = new TargetDatabases(target, FOLLOW_ADVICE);
-    const writer = new KeyWriter(target, tally, databases);
+    const writer = new KeyWriter(target, tally, databases, false);
     const filter = new KeyFilter(writer, tally, map, maxValueBytes);
     const link = new ReplicaLink(server);
+    const read: Source['read'] = (progress, stop) => link.snapshot(progress, true, stop);
+    this.#filter = filter;
     try {
-      await this.#pass('importing', { read: (progress) => link.snapshot(progress, true) }, filter, tally);
+      await this.#pass('importing', { databases: source.databases, read }, filter, tally);
       const snapshot = structuredClone(tally.summary());
       const follower = new Follower(server, link, { target, map, databases, filter, writer, tally });
       this.#line = follower.line;
       const changes = await follower.run();
+      this.#isImported = true;
       const { problemCount, problems } = tally.summary();
       return { ...snapshot, problemCount, problems, changes };
     } finally {
@@ -79,7 +100,7 @@ export class ImportRun {
   /** The result counts the keys that are equal. */
   async verify(source: Source, target: Target): Promise<Summary> {
     const { map, maxValueBytes, replace } = this.#options;
-    const tally = new Tally((line) => this.#print(line));
+    const tally = new Tally((line) => this.note(line));
     const verifier = new KeyVerifier(target, tally);
     await this.#pass('verifying', source, new KeyFilter(verifier, tally, map, maxValueBytes), tally);
     for (const [db, sourceCount] of replace ? [] : verifier.keyCounts) {
@@ -91,16 +112,30 @@ export class ImportRun {
 
   async #pass(label: string, source: Source, filter: KeyFilter, tally: Tally): Promise<void> {
     const progress: ReadProgress = { doneBytes: 0, totalBytes: undefined };
-    this.#line = showProgress(label, () => ({ ...progress, detail: countText(tally.keys, 'key') }));
+    const line = showProgress(label, () => workOf(progress, source, filter.readCount, tally));
+    this.#line = line;
+    const stop = new AbortController();
+    const restoreSignals = onInterrupt(() => stop.abort());
     try {
-      await filter.run(source.read(progress));
+      for (const { db } of source.databases) await filter.expect(db);
+      await filter.run(source.read(progress, stop.signal));
+    } catch (error) {
+      if (!stop.signal.aborted || !(error instanceof ImportError)) throw error;
     } finally {
-      this.#line.end();
+      restoreSignals();
+      line.end();
     }
+    if (stop.signal.aborted) throw new ImportError(`interrupted while ${label}`);
   }
+}
 
-  #print(line: string): void {
-    if (this.#line === undefined) process.stderr.write(`${line}\n`);
-    else this.#line.note(line);
-  }
+/** A server may send its snapshot without a size, so the total is estimated from the number of its keys. */
+function workOf({ doneBytes, totalBytes }: ReadProgress, source: Source, readCount: number, tally: Tally): WorkState {
+  const expectedCount = source.databases.reduce((sum, { keyCount }) => sum + keyCount, 0);
+  const canEstimate = readCount > 0 && readCount < expectedCount;
+  return {
+    doneBytes,
+    totalBytes: canEstimate ? (doneBytes * expectedCount) / readCount : totalBytes,
+    detail: countText(tally.keys, 'key'),
+  };
 }

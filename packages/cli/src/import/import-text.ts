@@ -20,6 +20,11 @@ export function summaryText(summary: Summary & { readonly changes?: number }, is
   return `${renderTable(rows)}${parts.filter((part) => part !== false).join(', ')}\n${problems}`;
 }
 
+/** Returns the first line of a function library, which has its name. */
+export function libraryTitle(code: Uint8Array): string {
+  return `"${Buffer.from(code.subarray(0, 300)).toString().split('\n')[0]}"`;
+}
+
 export function verificationText({ keys, problemCount }: Summary): string {
   if (problemCount === 0) return `verified ${countText(keys, 'key')}: no differences\n`;
   return `verified ${countText(keys, 'key')}, and found ${countText(problemCount, 'difference')}, listed above\n`;

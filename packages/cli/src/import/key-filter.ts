@@ -12,6 +12,10 @@ const MAX_KEY_BYTES = 64 * 1024;
 const SCORE_BYTES = 8;
 
 export class KeyFilter {
+  /** The keys that the source has delivered, including those that are not imported. */
+  readCount = 0;
+  /** Whether the sink has received any key. */
+  hasPassedKeys = false;
   readonly #sink: KeySink;
   readonly #tally: Tally;
   readonly #databases: DatabaseMap;
@@ -30,6 +34,11 @@ export class KeyFilter {
     this.#tally = tally;
     this.#databases = databases;
     this.#maxValueBytes = maxValueBytes;
+  }
+
+  /** Opens a database of the source before its first key, so that a refusal comes before anything is written. */
+  async expect(sourceDb: number): Promise<void> {
+    await this.#ensureOpen(this.#databases.targetOf(sourceDb));
   }
 
   /** Processes all events, and waits for the sink. If the source fails, no partial key is left behind. */
@@ -62,6 +71,7 @@ export class KeyFilter {
         return this.#library(event.code);
       case 'string':
       case 'begin':
+        this.readCount += 1;
         return this.#key(event);
       case 'end':
         return this.#end();
@@ -85,12 +95,11 @@ export class KeyFilter {
 
   #key(event: RdbEvent & { readonly kind: 'string' | 'begin' }): Wait {
     const db = this.#databases.targetOf(event.key.db);
-    if (db !== undefined && db < DATABASE_COUNT && !this.#openDatabases.has(db)) {
-      this.#openDatabases.add(db);
-      return this.#sink.openDatabase(db).then(() => this.#key(event));
-    }
+    const opening = this.#ensureOpen(db);
+    if (opening !== undefined) return opening.then(() => this.#key(event));
     const key =
       db === undefined ? undefined : this.#admit(event.key, db, event.kind === 'begin' ? event.type : 'string');
+    if (key !== undefined) this.hasPassedKeys = true;
     if (event.kind === 'begin') {
       this.#open = key;
       this.#isSkipping = key === undefined;
@@ -101,6 +110,12 @@ export class KeyFilter {
     if (key === undefined || !this.#fits(key, event.value)) return undefined;
     this.#tally.count(key);
     return this.#sink.string(key, event.value);
+  }
+
+  #ensureOpen(db: number | undefined): Wait {
+    if (db === undefined || db >= DATABASE_COUNT || this.#openDatabases.has(db)) return undefined;
+    this.#openDatabases.add(db);
+    return this.#sink.openDatabase(db);
   }
 
   #admit({ db: sourceDb, name, expiresAtMs }: RdbKey, db: number, type: KeyType): ImportKey | undefined {

@@ -5,6 +5,7 @@
 import { entryIdText } from '@torc/rdb/entry-id';
 import type { CollectionType, ContentEvent, HashField, PendingEntry, StreamEntry } from '@torc/rdb/events';
 import type { Reply } from '@torc/wire/resp/reply';
+import { libraryTitle } from './import-text.ts';
 import type { ImportKey, KeySink, Wait } from './key-sink.ts';
 import type { Tally } from './tally.ts';
 import type { Word } from './target/command-buffer.ts';
@@ -34,6 +35,7 @@ const NO_KEY = -2;
 
 export class KeyVerifier implements KeySink {
   readonly #target: Target;
+  readonly #tally: Tally;
   readonly #pump: RequestPump<Probe>;
   /** The keys of each database that the source has, whether or not they are equal. */
   readonly keyCounts: Map<number, number> = new Map();
@@ -46,6 +48,7 @@ export class KeyVerifier implements KeySink {
 
   constructor(target: Target, tally: Tally) {
     this.#target = target;
+    this.#tally = tally;
     this.#pump = new RequestPump(target, {
       settle({ key, problem, matches }, reply, [error]) {
         if ((error === undefined && matches(reply)) || hasPassed(key.expiresAtMs)) return;
@@ -59,8 +62,10 @@ export class KeyVerifier implements KeySink {
     return this.#target.open(db);
   }
 
-  library(): Promise<void> {
-    return Promise.resolve();
+  async library(code: Uint8Array): Promise<void> {
+    if (await this.#target.hasLibrary(code)) return;
+    this.#tally.libraries -= 1;
+    this.#tally.report(undefined, `the library ${libraryTitle(code)} differs, or the target lacks it`);
   }
 
   string(key: ImportKey, value: Uint8Array): Wait {

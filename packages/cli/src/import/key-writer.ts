@@ -11,6 +11,7 @@
 import { entryIdText } from '@torc/rdb/entry-id';
 import type { ContentEvent, HashField, PendingEntry } from '@torc/rdb/events';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { libraryTitle } from './import-text.ts';
 import type { ImportKey, KeySink, Wait } from './key-sink.ts';
 import type { Tally } from './tally.ts';
 import type { CommandBuffer, Word } from './target/command-buffer.ts';
@@ -31,6 +32,7 @@ interface Draft {
   commands: CommandBuffer;
   partStart: number;
   partItems: number;
+  isFirstPart: boolean;
   length: number;
   group: Word;
   consumer: Word;
@@ -40,6 +42,7 @@ export class KeyWriter implements KeySink {
   readonly #target: Target;
   readonly #tally: Tally;
   readonly #databases: TargetDatabases;
+  readonly #replaces: boolean;
   /** The subject of a request is its key; a deletion has none. */
   readonly #pump: RequestPump<ImportKey | undefined>;
   #draft: Draft | undefined;
@@ -47,10 +50,12 @@ export class KeyWriter implements KeySink {
   readonly #rejected: ImportKey[] = [];
   readonly #withLostPending = new WeakSet<ImportKey>();
 
-  constructor(target: Target, tally: Tally, databases: TargetDatabases) {
+  /** `replaces` allows overwriting the target's function libraries. */
+  constructor(target: Target, tally: Tally, databases: TargetDatabases, replaces: boolean) {
     this.#target = target;
     this.#tally = tally;
     this.#databases = databases;
+    this.#replaces = replaces;
     this.#pump = new RequestPump(target, { settle: this.#settle.bind(this) });
   }
 
@@ -58,12 +63,11 @@ export class KeyWriter implements KeySink {
     return this.#databases.claim(db);
   }
 
-  async library(code: Uint8Array): Promise<void> {
-    const reply = await this.#target.attempt(0, 'FUNCTION', 'LOAD', 'REPLACE', code);
-    if (!(reply instanceof ErrorReply)) return;
-    const [title] = Buffer.from(code.subarray(0, 300)).toString().split('\n');
+  async library(code: Uint8Array, replaces: boolean = this.#replaces): Promise<void> {
+    const reply = await this.#target.attempt(0, 'FUNCTION', 'LOAD', ...(replaces ? ['REPLACE'] : []), code);
+    if (!(reply instanceof ErrorReply) || (await this.#target.hasLibrary(code))) return;
     this.#tally.libraries -= 1;
-    this.#tally.report(undefined, `skipped the library "${title}": ${reply.text}`);
+    this.#tally.report(undefined, `skipped the library ${libraryTitle(code)}: the target answered ${reply.text}`);
   }
 
   string(key: ImportKey, value: Uint8Array): Wait {
@@ -81,7 +85,8 @@ export class KeyWriter implements KeySink {
 
   begin(key: ImportKey): void {
     const commands = this.#pump.open(key, key.db, key.name);
-    this.#draft = { commands, partStart: commands.end, partItems: 0, length: 0, group: '', consumer: '' };
+    const partStart = commands.end;
+    this.#draft = { commands, partStart, partItems: 0, isFirstPart: true, length: 0, group: '', consumer: '' };
     commands.command('MULTI');
     commands.command('DEL', key.name);
   }
@@ -103,9 +108,15 @@ export class KeyWriter implements KeySink {
   }
 
   abort(key: ImportKey): Wait {
-    const { commands } = this.#draft as Draft;
-    commands.command('DEL', key.name);
-    this.#closePart(commands);
+    const { commands, isFirstPart } = this.#draft as Draft;
+    if (isFirstPart) {
+      // A key of the same name in the target stays as it is.
+      commands.command('DISCARD');
+      this.#pump.close();
+    } else {
+      commands.command('DEL', key.name);
+      this.#closePart(commands);
+    }
     return this.#betweenKeys();
   }
 
@@ -127,6 +138,7 @@ export class KeyWriter implements KeySink {
     draft.commands = this.#pump.open(key, key.db, key.name);
     draft.partStart = draft.commands.end;
     draft.partItems = 0;
+    draft.isFirstPart = false;
     draft.commands.command('MULTI');
     if (key.type === 'list') draft.commands.command('LTRIM', key.name, '0', String(draft.length - 1));
   }
@@ -150,7 +162,7 @@ export class KeyWriter implements KeySink {
     const error = errors.length === 0 ? undefined : errors.find(({ text }) => !(isRetry && ALREADY_WRITTEN.test(text)));
     if (error !== undefined) {
       this.#tally.fail(key, `skipped: the target answered ${error.text}`);
-      this.#rejected.push(key);
+      if (key.type !== 'string') this.#rejected.push(key);
     } else if (key.type === 'stream' && hasEmptyClaim(reply) && !this.#withLostPending.has(key)) {
       this.#withLostPending.add(key);
       this.#tally.report(key, 'left out pending entries whose messages had been deleted from the stream');

@@ -130,20 +130,20 @@ function isSameKey(a: RdbKey, b: RdbKey): boolean {
 
 function* plainContent(value: unknown, type: CollectionType): Generator<ContentEvent> {
   if (type === 'hash') {
-    const all = pairsOf(value, 'field', 'value', 'expiresAtMs').map((pair) => ({
+    const all = mapped(pairsOf(value, 'field', 'value', 'expiresAtMs'), (pair) => ({
       field: bytesOf(pair['field'], 'a field'),
       value: bytesOf(pair['value'], "a field's value"),
       expiresAtMs: expiryOf(pair['expiresAtMs']),
     }));
     for (const fields of batchesOf(all, (one) => one.field.length + one.value.length)) yield { kind: 'fields', fields };
   } else if (type === 'zset') {
-    const all = pairsOf(value, 'member', 'score').map((pair) => ({
+    const all = mapped(pairsOf(value, 'member', 'score'), (pair) => ({
       member: bytesOf(pair['member'], 'a member'),
       score: scoreOf(pair['score']),
     }));
     for (const members of batchesOf(all, ({ member }) => member.length)) yield { kind: 'scores', members };
   } else {
-    const all = arrayOf(value, '"value"').map((element) => bytesOf(element, 'an element'));
+    const all = mapped(arrayOf(value, '"value"'), (element) => bytesOf(element, 'an element'));
     for (const elements of batchesOf(all, ({ length }) => length)) yield { kind: 'elements', elements };
   }
 }
@@ -159,7 +159,7 @@ function* streamContent(record: JsonObject, open: OpenKey, isLast: boolean): Gen
   const { value, state, group, consumer, pending } = record;
   if (value !== undefined) {
     if (open.stage !== STAGE.entries) throw new CodecError('the entries of a stream must precede its state and groups');
-    const all = arrayOf(value, '"value"').map((entry) => entryOf(entry, open));
+    const all = mapped(arrayOf(value, '"value"'), (entry) => entryOf(entry, open));
     const sizeOf = ({ strings }: StreamEntry): number => strings.reduce((sum, { length }) => sum + length, 0);
     for (const entries of batchesOf(all, sizeOf)) yield { kind: 'entries', entries };
   }
@@ -185,7 +185,7 @@ function* streamContent(record: JsonObject, open: OpenKey, isLast: boolean): Gen
   }
   if (pending !== undefined) {
     if (open.stage < STAGE.consumer) throw new CodecError('"pending" must follow its "consumer"');
-    for (const entries of batchesOf(arrayOf(pending, '"pending"').map(pendingOf), () => 0)) {
+    for (const entries of batchesOf(mapped(arrayOf(pending, '"pending"'), pendingOf), () => 0)) {
       yield { kind: 'pending', entries };
     }
   }
@@ -228,12 +228,21 @@ function pendingOf(value: unknown): PendingEntry {
   };
 }
 
-function* batchesOf<Item>(items: readonly Item[], sizeOf: (item: Item) => number): Generator<readonly Item[]> {
-  let [start, sizeBytes] = [0, 0];
-  for (const [at, item] of items.entries()) {
+/**
+ * Converts lazily, because the byte arrays for all elements of a long line would take far more memory than its text.
+ */
+function* mapped<From, To>(items: readonly From[], convert: (item: From) => To): Generator<To> {
+  for (const item of items) yield convert(item);
+}
+
+function* batchesOf<Item>(items: Iterable<Item>, sizeOf: (item: Item) => number): Generator<readonly Item[]> {
+  let batch: Item[] = [];
+  let sizeBytes = 0;
+  for (const item of items) {
     sizeBytes += sizeOf(item);
-    if (at + 1 - start < BATCH_ITEMS && sizeBytes <= BATCH_BYTES && at + 1 < items.length) continue;
-    yield items.slice(start, at + 1);
-    [start, sizeBytes] = [at + 1, 0];
+    if (batch.push(item) < BATCH_ITEMS && sizeBytes <= BATCH_BYTES) continue;
+    yield batch;
+    [batch, sizeBytes] = [[], 0];
   }
+  if (batch.length > 0) yield batch;
 }

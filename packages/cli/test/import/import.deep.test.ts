@@ -6,15 +6,19 @@ import { after, describe, test } from 'node:test';
 import { FAR_AHEAD_MS, run, writeEveryType, writeFieldExpiries } from '@torc/testkit/clients/every-type';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
+import { SecretFiles } from '@torc/testkit/clients/user-talk';
+import { TestAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
 import { freeRow } from '@torc/testkit/processes/free-ports';
 import { newerServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { Place } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { followUnderWrites, SOURCE_FLAGS } from './follow-under-writes.ts';
-import { assertSameDatabase } from './source-writes.ts';
+import { assertSameDatabase, SourceWrites } from './source-writes.ts';
 
 const LIMIT_MS = 120_000;
+/** As `docs/using/moving-from-redis.md` lists them. */
+const FOLLOWER_RIGHTS = '+psync +replconf +info +@read +@connection +@transaction +time'.split(' ');
 const SERVERS = [
   newerServer('redis-server', '6.2', 'TORC_REDIS_6'),
   newerServer('redis-server', '8.8', 'TORC_REDIS_8'),
@@ -60,6 +64,83 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     importer.child.kill('SIGCONT');
     assert.equal(await importer.stop(), 0, importer.output);
     await assertSameDatabase(redis.port, port, 0);
+  });
+
+  test('--follow leaves no key behind that a late write created again after it had expired', async () => {
+    await using redis = await RedisProcess.start(...SOURCE_FLAGS, '--enable-debug-command', 'yes');
+    const port = await place.node();
+    using source = await RawClient.connect(redis.port);
+    using target = await RawClient.connect(port);
+    await run(source, 'DEBUG', 'SET-ACTIVE-EXPIRE', 0);
+    const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(port)];
+    const importer = await place.start(/^following: the snapshot/m, ...args);
+    importer.child.kill('SIGSTOP');
+    const commands = [['MULTI'], ['SET', 'hits', 1, 'PX', 500], ['INCR', 'hits'], ['SET', 'clock', '', 'PX', 600]];
+    for (const words of [...commands, ['EXEC']]) await run(source, ...words);
+    await until('the expiry passes', LIMIT_MS, async () => (await run(source, 'GET', 'clock')) === null || undefined);
+    importer.child.kill('SIGCONT');
+    await until('the key is back', LIMIT_MS, async () => (await run(target, 'TTL', 'hits')) === -1 || undefined);
+    assert.equal(await importer.stop(), 0, importer.output);
+    assert.equal(await run(target, 'GET', 'hits'), null);
+  });
+
+  test('an interrupted import leaves no part of a collection, and says how to go on', async () => {
+    const port = await place.node();
+    using target = await RawClient.connect(port);
+    const part = { key: 'list', type: 'list', value: Array.from({ length: 1000 }, () => 'x'.repeat(100)), more: true };
+    const lines = [{ key: 'whole', value: '' }, ...Array.from({ length: 80 }, () => part)];
+    writeFileSync(join(place.folder, 'start.jsonl'), lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
+    const started = `until [ "$(redis-cli -p ${port} exists list)" = 1 ]; do sleep 0.05; done`;
+    const input = '<(cat start.jsonl; until [ -e ended ]; do sleep 0.05; done)';
+    const { text, err } = await place.sh(
+      `torc import - < ${input} & ${started}; kill $!; wait $!; echo $?; touch ended`,
+      port,
+    );
+    assert.equal(text, '1\n');
+    assert.match(err, /^torc: interrupted while importing\ntorc: .* add --replace$/m);
+    assert.deepEqual(await run(target, 'KEYS', '*'), [Buffer.from('whole')]);
+  });
+
+  test('follows a source with TLS into a ring with TLS and users, and exports from it', async () => {
+    using authority = await TestAuthority.make();
+    using secrets = new SecretFiles();
+    const [node, client] = [await authority.node('server'), await authority.client('mover')];
+    const tlsPort = await freeRow(1);
+    await using redis = await RedisProcess.start(...SOURCE_FLAGS, '--tls-port', String(tlsPort), ...node.flags);
+    using source = await RawClient.connect(redis.port);
+    await run(source, 'MSET', ...Array.from({ length: 500 }, (_, at) => [`key:${at}`, at]).flat());
+    await run(source, 'ACL', 'SETUSER', 'reader', 'on', '>source-secret', '~*', ...FOLLOWER_RIGHTS);
+
+    const users = 'user default on nopass ~* &* +@all\nuser mover on >target-secret ~* +@all -@admin\n';
+    const flags = ['--aclfile', secrets.write('users.acl', users), '--tls-port', '0', ...node.flags];
+    await using ring = await TorcRing.start(3, undefined, ...flags);
+    const target = ['--url', `rediss://mover@localhost:${tlsPortOf(ring.node(1))}`, '--tls-ca', authority.caFile];
+    target.push('--tls-cert', client.certFile, '--tls-key', client.keyFile);
+    target.push('--password-file', secrets.write('target', 'target-secret'));
+    const url = `rediss://reader@localhost:${tlsPort}`;
+    const password = ['--source-password-file', secrets.write('source', 'source-secret')];
+    const ca = ['--source-tls-ca', authority.caFile];
+    for (const [words, advice] of [
+      [[url.replace('rediss', 'redis')], /use rediss:/],
+      [[url], /--source-tls-ca/],
+      [[url, ...ca], /--source-tls-cert/],
+      [[url.replace(String(tlsPort), String(redis.port)), ...ca], /use redis:/],
+    ] as const) {
+      const { code, err } = await place.sh(['torc import', ...words, ...password, ...target].join(' '));
+      assert.equal(code, 2, err);
+      assert.match(err, advice);
+    }
+
+    const certificate = [...ca, '--source-tls-cert', client.certFile, '--source-tls-key', client.keyFile];
+    const args = ['import', url, '--follow', '--verify', ...password, ...certificate, ...target];
+    const importer = await place.start(/^following: the snapshot/m, ...args);
+    await new SourceWrites(1).send(source, 500);
+    assert.equal(await importer.stop(), 0, importer.output);
+    await assertSameDatabase(redis.port, ring.node(2).port, 0);
+    const back = `torc export back.jsonl ${target.join(' ')} && torc import back.jsonl --verify --dry-run ${target.join(' ')}`;
+    const { code, text, err } = await place.sh(back);
+    assert.equal(code, 0, err);
+    assert.match(text, /^Exported (\d+) keys .*\nverified \1 keys/);
   });
 
   test('--follow fails if the source has lost the changes that it missed', async () => {

@@ -36,8 +36,10 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
   });
   beforeEach(async () => {
     await run(source, 'SELECT', 0);
-    await run(source, 'FUNCTION', 'FLUSH');
-    for (const client of [source, target]) await run(client, 'FLUSHALL');
+    for (const client of [source, target]) {
+      await run(client, 'FUNCTION', 'FLUSH');
+      await run(client, 'FLUSHALL');
+    }
   });
   after(async () => {
     for (const client of [source, target]) client[Symbol.dispose]();
@@ -98,6 +100,30 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     assert.match(err, /^torc: .*truncated/);
   });
 
+  test('reports the changes that an append-only file has after its RDB data', async () => {
+    await run(source, 'SET', 'a', 1);
+    const rdb = await dump();
+    save('appendonly.aof', Buffer.concat([rdb, Buffer.from('*2\r\n$4\r\nINCR\r\n$1\r\na\r\n')]));
+    const { code, err } = await sh('torc import appendonly.aof');
+    assert.equal(code, 1);
+    assert.match(err, /^left out the bytes after the end of the RDB data/);
+    assert.equal((await sh(`redis-cli -p ${redis.port} --rdb - | torc import - --dry-run`)).code, 0);
+  });
+
+  test("keeps the target's own data unless it has a whole replacement, and --replace allows it", async () => {
+    const other = LIBRARY.replace('42', '43');
+    await run(target, 'FUNCTION', 'LOAD', LIBRARY);
+    save('library.jsonl', linesOf({ type: 'library', value: other }));
+    const refused = await sh('torc import library.jsonl --verify');
+    assert.deepEqual([refused.code, await run(target, 'FCALL', 'answer', 0)], [1, 42]);
+    assert.match(refused.err, /^skipped the library "#!lua name=lib".*\nthe library .* differs/);
+
+    await run(target, 'SET', 'own', 'kept');
+    save('bad.jsonl', linesOf({ type: 'library', value: other }, { key: 'own', type: 'list', value: ['a', 1] }));
+    assert.match((await sh('torc import bad.jsonl --replace')).err, /^torc: line 2: an element must be/);
+    assert.deepEqual([textOf(await run(target, 'GET', 'own')), await run(target, 'FCALL', 'answer', 0)], ['kept', 43]);
+  });
+
   test('reads gzipped UTF-16 from a pipe, and overwrites only with --replace', async () => {
     const records = [
       { key: 'h', type: 'hash', value: { a: 'ü' } },
@@ -124,6 +150,10 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     const denied = await sh(`TORC_SOURCE_PASSWORD=wrong ${command}`);
     assert.equal(denied.code, 2);
     assert.match(denied.err, /refused the login.*TORC_SOURCE_PASSWORD/);
+    // The second database is refused before the first is written.
+    await run(target, 'SET', 'own', '');
+    assert.match((await sh(`TORC_SOURCE_PASSWORD=secret ${command}`)).err, /database 0 of the target already has keys/);
+    await run(target, 'DEL', 'own');
     const { code, text, err } = await sh(`TORC_SOURCE_PASSWORD=secret ${command}`);
     assert.equal(code, 0, err);
     assert.match(text, /^imported 2 keys/m);

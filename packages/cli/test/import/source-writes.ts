@@ -52,7 +52,11 @@ export class SourceWrites {
         ['XADD', stream, '*', 'n', n],
         ['XGROUP', 'CREATE', stream, 'g', 0],
       ],
-      [['XREADGROUP', 'GROUP', 'g', `c${n % 2}`, 'COUNT', 1, 'STREAMS', stream, '>']],
+      // Valkey does not replicate a consumer that is created by a read without results.
+      [
+        ['XGROUP', 'CREATECONSUMER', stream, 'g', `c${n % 2}`],
+        ['XREADGROUP', 'GROUP', 'g', `c${n % 2}`, 'COUNT', 1, 'STREAMS', stream, '>'],
+      ],
       [['PEXPIREAT', any(), FAR_AHEAD_MS + n * 100_000]],
       [['PERSIST', any()]],
       [['RENAME', key('n'), key('n')]],
@@ -86,6 +90,11 @@ export async function importedContents(port: number, db: number): Promise<Map<st
   return contents;
 }
 
+async function hasExactExpiries(port: number): Promise<boolean> {
+  using client = await RawClient.connect(port);
+  return typeof (await client.command('PEXPIRETIME', 'any')) === 'number';
+}
+
 export async function assertSameDatabase(
   sourcePort: number,
   targetPort: number,
@@ -96,6 +105,13 @@ export async function assertSameDatabase(
     importedContents(sourcePort, db),
     importedContents(targetPort, targetDb),
   ]);
+  // Redis 6.2 reports only the time that is left, so `contentsOf` rounds its expiries, and the import can be off by 1
+  // ms.
+  if (!(await hasExactExpiries(sourcePort))) {
+    for (const [key, { expiresAtMs, ...rest }] of target) {
+      target.set(key, { ...rest, expiresAtMs: expiresAtMs && Math.round(expiresAtMs / 100_000) * 100_000 });
+    }
+  }
   assert.ok(source.size > 0, `database ${db} of the source is empty`);
   assert.deepEqual([...target.keys()].sort(), [...source.keys()].sort());
   for (const [key, contents] of source) assert.deepEqual({ key, ...target.get(key) }, { key, ...contents });

@@ -175,7 +175,7 @@ export class ChangeApplier {
 
   async #changeLibraries(args: readonly Uint8Array[]): Promise<void> {
     const action = wordOf(args[1]);
-    if (action === 'LOAD') return this.#to.writer.library(args.at(-1) as Uint8Array);
+    if (action === 'LOAD') return this.#to.writer.library(args.at(-1) as Uint8Array, wordOf(args[2]) === 'REPLACE');
     // FUNCTION FLUSH is not passed on, because it would delete the target's own libraries.
     const reply = action === 'DELETE' ? await this.#to.target.attempt(0, ...args) : undefined;
     if (reply === undefined || (reply instanceof ErrorReply && !reply.text.includes('not found'))) {

@@ -2,27 +2,30 @@
  * Keeps the target up to date after the snapshot, until the operator ends it with a signal. One loop applies the
  * replication stream. Another asks the source for its offset, from which it derives the lag and when to stop.
  */
-import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CodecError } from '@torc/base/errors';
 import { DEFAULT_REPLY_LIMITS, ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import { countText, sizeText } from '../../table.ts';
 import { LiveLine } from '../../work-progress.ts';
+import type { DatabaseMap } from '../database-map.ts';
 import { ImportError } from '../import-error.ts';
+import { onInterrupt } from '../on-interrupt.ts';
 import type { ReplicaLink } from '../source/replica-link.ts';
 import { infoField, type Server, SourceLost } from '../source/server-connection.ts';
 import { ChangeApplier, type Destination } from './change-applier.ts';
+import { sweepExpired } from './expiry-sweep.ts';
 import { SourceControl, untilReached } from './source-control.ts';
 
 const POLL_MS = 200;
+const CATCH_UP_CHECK_MS = 20;
 /** How long the source must have had no writes before a switch is called safe. */
 const QUIET_MS = 2000;
-const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 const STREAM_LIMITS = { ...DEFAULT_REPLY_LIMITS, bulkBytes: 32 * 1024 * 1024 };
 
 export class Follower {
   readonly line: LiveLine = new LiveLine(() => this.#statusText());
   readonly #link: ReplicaLink;
+  readonly #map: DatabaseMap;
   readonly #applier: ChangeApplier;
   readonly #copies: SourceControl;
   readonly #polls: SourceControl;
@@ -38,6 +41,7 @@ export class Follower {
   /** The link has delivered its snapshot. */
   constructor(server: Server, link: ReplicaLink, to: Destination) {
     this.#link = link;
+    this.#map = to.map;
     this.#copies = new SourceControl(server);
     this.#polls = new SourceControl(server);
     this.#applier = new ChangeApplier(to, this.#copies, link.rdbHeader, link.db);
@@ -47,19 +51,19 @@ export class Follower {
 
   /** Resolves to the number of changes, once the target has everything that the source had at the signal. */
   async run(): Promise<number> {
-    const stop = (): void => {
-      for (const signal of SIGNALS) process.off(signal, stop);
+    const restoreSignals = onInterrupt(() => {
       this.#isStopping = true;
       this.line.note('stopping after the remaining changes; press Ctrl-C again to abandon them');
-    };
-    for (const signal of SIGNALS) process.on(signal, stop);
+    });
     this.line.note('following: the snapshot is loaded; to switch over, first stop the writes to the source');
     const end = (): void => {
       this.#isOver = true;
       this.#link.close();
     };
+    const acknowledging = setInterval(() => this.#link.acknowledge(this.#appliedOffset), POLL_MS);
     const results = await Promise.allSettled([this.#apply().finally(end), this.#watch().finally(end)]);
-    for (const signal of SIGNALS) process.off(signal, stop);
+    clearInterval(acknowledging);
+    restoreSignals();
     for (const part of [this.#link, this.#copies, this.#polls]) part.close();
     this.line.end();
     for (const result of results) if (result.status === 'rejected') throw result.reason as Error;
@@ -104,28 +108,37 @@ export class Follower {
   }
 
   async #watch(): Promise<void> {
-    let lastOffset: number | undefined;
-    while (!this.#isOver) {
-      this.#link.acknowledge(this.#appliedOffset);
-      const isLastPoll = this.#isStopping && lastOffset === undefined;
-      this.#sourceOffset = await this.#poll();
-      if (isLastPoll) lastOffset = this.#sourceOffset;
-      if (isLastPoll && lastOffset === undefined) {
-        throw new ImportError('the source cannot be reached, so the target may lack its last changes');
-      }
+    while (!this.#isOver && !this.#isStopping) {
+      await this.#poll().catch((error: unknown) => {
+        if (!(error instanceof SourceLost)) throw error;
+      });
       await sleep(POLL_MS);
-      if (lastOffset !== undefined && this.#appliedOffset >= lastOffset) return;
       this.#noteSafety(this.#lagBytes() === 0 && performance.now() - this.#wroteMs >= QUIET_MS);
+    }
+    if (this.#isOver) return;
+    try {
+      await this.#catchUp();
+      await this.#polls.runOnce((connection) => sweepExpired(connection, (db) => this.#map.includes(db)));
+      await this.#catchUp();
+    } catch (error) {
+      if (!(error instanceof SourceLost)) throw error;
+      throw new ImportError('the source cannot be reached, so the target may lack its last changes');
     }
   }
 
-  async #poll(): Promise<number | undefined> {
+  /** Waits until the target has everything that the source has now. */
+  async #catchUp(): Promise<void> {
+    const offset = await this.#poll();
+    while (!this.#isOver && this.#appliedOffset < offset) await sleep(CATCH_UP_CHECK_MS);
+  }
+
+  async #poll(): Promise<number> {
     try {
       const info = await this.#polls.runOnce((connection) => connection.ask('INFO', 'replication'));
-      return Number(infoField(info, 'master_repl_offset'));
+      return (this.#sourceOffset = Number(infoField(info, 'master_repl_offset')));
     } catch (error) {
-      if (!(error instanceof SourceLost)) throw error;
-      return undefined;
+      this.#sourceOffset = undefined;
+      throw error;
     }
   }
 
@@ -134,7 +147,7 @@ export class Follower {
     this.#isSafe = isSafe;
     this.line.note(
       isSafe
-        ? `safe to switch: caught up, and no writes for ${QUIET_MS / 1000} s. Press Ctrl-C, then start your clients on Torc`
+        ? `safe to switch: caught up, and no writes for ${QUIET_MS / 1000} s. Press Ctrl-C, and start your clients on Torc once the import has ended`
         : 'no longer safe to switch: the source is being written to, or cannot be reached',
     );
   }

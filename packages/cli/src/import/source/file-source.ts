@@ -1,9 +1,10 @@
 /** Reads an RDB file or JSON Lines, from a path or standard input. The content decides the format, and about gzip. */
 import { createReadStream, statSync } from 'node:fs';
 import process from 'node:process';
-import { pipeline } from 'node:stream';
+import { addAbortSignal, pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { CodecError } from '@torc/base/errors';
+import type { RdbEvent } from '@torc/rdb/events';
 import { RdbReader, startsAsRdb } from '@torc/rdb/read/rdb-reader';
 import { InvalidArgumentError } from 'commander';
 import { JsonLinesDecoder } from '../../json-lines/decoder.ts';
@@ -13,10 +14,14 @@ import { type EventRuns, eventsOf, type ReadProgress, type Source } from './sour
 const STANDARD_INPUT = '-';
 const CHUNK_BYTES = 256 * 1024;
 const MAGIC_BYTES = 6;
+/** `redis-cli --rdb -` leaves the end mark of the replication protocol behind the file. */
+const END_MARK = /^[\da-f]{40}$/;
+const AOF_ADVICE = 'start Redis on its append-only files, and import from that server';
 
 type Chunks = AsyncIterable<Uint8Array>;
 
 export class FileSource implements Source {
+  readonly databases: readonly [] = [];
   readonly #path: string;
   /** `undefined` for a pipe. */
   readonly #sizeBytes: number | undefined;
@@ -31,26 +36,23 @@ export class FileSource implements Source {
     return this.#sizeBytes !== undefined;
   }
 
-  async *read(progress: ReadProgress): EventRuns {
+  async *read(progress: ReadProgress, stop: AbortSignal): EventRuns {
     progress.totalBytes = this.#sizeBytes;
-    const raw = await peek(this.#chunks(progress));
+    const raw = await peek(this.#chunks(progress, stop));
     const { start, chunks } = raw.start[0] === 0x1f && raw.start[1] === 0x8b ? await peek(unzipped(raw.chunks)) : raw;
-    if (startsAsRdb(start)) {
-      const reader = new RdbReader();
-      for await (const chunk of chunks) yield eventsOf(reader, chunk);
-      reader.finish();
-    } else {
-      const decoder = new JsonLinesDecoder(start);
-      for await (const chunk of chunks) yield decoder.push(chunk);
-      yield decoder.push(undefined);
-    }
+    if (startsAsRdb(start)) return yield* rdbRuns(chunks);
+    // An empty file is valid JSON Lines.
+    if (start.length === 0 && /\.rdb(\.gz)?$/i.test(this.#path)) throw new CodecError('the RDB file is empty');
+    const decoder = new JsonLinesDecoder(start);
+    for await (const chunk of chunks) yield decoder.push(chunk);
+    yield decoder.push(undefined);
   }
 
-  async *#chunks(progress: ReadProgress): Chunks {
+  async *#chunks(progress: ReadProgress, stop: AbortSignal): Chunks {
     const isInput = this.#path === STANDARD_INPUT;
-    const stream: Chunks = isInput ? process.stdin : createReadStream(this.#path, { highWaterMark: CHUNK_BYTES });
+    const stream = isInput ? process.stdin : createReadStream(this.#path, { highWaterMark: CHUNK_BYTES });
     try {
-      for await (const chunk of stream) {
+      for await (const chunk of addAbortSignal(stop, stream) as Chunks) {
         progress.doneBytes += chunk.length;
         yield chunk;
       }
@@ -58,6 +60,33 @@ export class FileSource implements Source {
       throw new ImportError(`the source cannot be read: ${safeText((error as Error).message)}`);
     }
   }
+}
+
+/** Reports an append-only file, which starts like an RDB file, but has its later changes as commands. */
+async function* rdbRuns(chunks: Chunks): EventRuns {
+  const reader = new RdbReader();
+  let isAofBase = false;
+  function* watched(events: Iterable<RdbEvent>): Generator<RdbEvent> {
+    for (const event of events) {
+      if (event.kind === 'aux' && event.name === 'aof-base') isAofBase = event.value === '1';
+      yield event;
+    }
+  }
+  let receivedBytes = 0;
+  let rest = '';
+  for await (const chunk of chunks) {
+    receivedBytes += chunk.length;
+    yield watched(eventsOf(reader, chunk));
+    if (!reader.isDone) continue;
+    const restAt = Math.max(0, chunk.length - (receivedBytes - reader.offset));
+    rest += Buffer.from(chunk.subarray(restAt)).toString('latin1');
+    if (rest.length > 40) break;
+  }
+  reader.finish();
+  const omitted = (detail: string): RdbEvent[] => [{ kind: 'omitted', key: undefined, detail }];
+  if (rest !== '' && !END_MARK.test(rest)) {
+    yield omitted(`the bytes after the end of the RDB data: if this is an append-only file, ${AOF_ADVICE}`);
+  } else if (isAofBase) yield omitted(`the changes that follow this base of an append-only file: ${AOF_ADVICE}`);
 }
 
 function sizeOf(path: string): number | undefined {

@@ -12,6 +12,8 @@ import { type EventRuns, eventsOf, type ReadProgress } from './source.ts';
 
 /** A snapshot that is sent without a length is followed by a mark of this size. */
 const END_MARK_BYTES = 40;
+/** The newest release whose snapshots the reader knows. */
+const VALKEY_RELEASE = '9.1.0';
 const KEEPALIVE_MS = 1000;
 const NEWLINE = Uint8Array.of(0x0a);
 
@@ -33,10 +35,11 @@ export class ReplicaLink {
   }
 
   /** Connects, and reads a snapshot. With `wantsCommands`, the link can be read on afterwards. */
-  async *snapshot(progress: ReadProgress, wantsCommands: boolean): EventRuns {
+  async *snapshot(progress: ReadProgress, wantsCommands: boolean, stop: AbortSignal): EventRuns {
     const connection = await this.#connect();
-    // A server before Redis 7 rejects this, and buffers commands until the link closes.
-    if (!wantsCommands) await connection.attempt('REPLCONF', 'rdb-only', '1');
+    connection.closeOn(stop);
+    // A server before Redis 6.2 rejects this, and buffers commands until the link closes.
+    const isSnapshotOnly = !wantsCommands && (await connection.attempt('REPLCONF', 'rdb-only', '1')) === 'OK';
     const reply = await connection.attempt('PSYNC', '?', '-1');
     const [, id, offset] = /^FULLRESYNC (\w+) (\d+)/.exec(textOfReply(reply)) ?? [];
     if (id === undefined) {
@@ -46,7 +49,9 @@ export class ReplicaLink {
       );
     }
     [this.#replicationId, this.offset] = [id, Number(offset)];
-    const keepalive = setInterval(() => connection.write(NEWLINE), KEEPALIVE_MS);
+    // The server closes a snapshot-only link as soon as it has sent everything. A write would then reset the
+    // connection, and discard the bytes that have not been read yet.
+    const keepalive = isSnapshotOnly ? undefined : setInterval(() => connection.write(NEWLINE), KEEPALIVE_MS);
     try {
       yield* this.#payload(connection, progress);
     } finally {
@@ -90,6 +95,8 @@ export class ReplicaLink {
     this.close();
     this.#connection = await ServerConnection.open(this.#server);
     await this.#connection.attempt('REPLCONF', 'capa', 'eof', 'capa', 'psync2');
+    // Valkey otherwise sends an older format, and drops the link at the first field expiry. Redis rejects this.
+    await this.#connection.attempt('REPLCONF', 'version', VALKEY_RELEASE);
     return this.#connection;
   }
 

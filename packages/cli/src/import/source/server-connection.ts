@@ -3,6 +3,7 @@
  * and a snapshot or a long reply can be consumed in chunks.
  */
 import { connect, type Socket } from 'node:net';
+import { addAbortSignal } from 'node:stream';
 import { addressOf } from '@torc/client/connection/redis-url';
 import { type Credentials, isDenial, setupOf } from '@torc/client/connection/setup';
 import { problemOf, secured } from '@torc/client/socket';
@@ -55,7 +56,7 @@ export class ServerConnection {
       }
     } catch (error) {
       connection.close();
-      throw error;
+      throw error instanceof SourceLost ? new SourceLost(`${error.message}: ${adviceOn(error, server)}`) : error;
     }
     connection.#silenceMs = SILENCE_MS;
     return connection;
@@ -159,9 +160,23 @@ export class ServerConnection {
     this.#unread = rest;
   }
 
+  closeOn(stop: AbortSignal): void {
+    addAbortSignal(stop, this.#socket);
+  }
+
   close(): void {
     this.#socket.destroy();
   }
+}
+
+/** Guesses why a new connection has failed. */
+function adviceOn({ message }: SourceLost, { credentials: { tls } }: Server): string {
+  if (/ECONNREFUSED|ENOTFOUND|EAI_|UNREACH/.test(message)) return 'check the host and the port in its URL';
+  if (tls === undefined) return 'check the port, and use rediss:// if it has TLS';
+  if (/self.signed|unable to (verify|get)/.test(message)) return 'pass its CA certificate with --source-tls-ca';
+  if (message.includes('does not match')) return 'use a host name that is in its certificate';
+  if (/wrong version|packet length|does not respond/.test(message)) return 'use redis:// if that port has no TLS';
+  return 'it may require a client certificate, so pass --source-tls-cert and --source-tls-key';
 }
 
 export function textOfReply(reply: Reply | undefined): string {

@@ -2,6 +2,7 @@
 import { SLOT_COUNT } from '@torc/base/position';
 import type { Reply } from '@torc/wire/resp/reply';
 import { ImportError } from '../import-error.ts';
+import { type DatabaseSize, databaseSizes } from './database-sizes.ts';
 import { ReplicaLink } from './replica-link.ts';
 import { infoField, type Server, ServerConnection, textOfReply } from './server-connection.ts';
 import type { EventRuns, ReadProgress, Source } from './source.ts';
@@ -18,6 +19,7 @@ const RESHARDING = 'the cluster is moving slots, so its snapshots could miss key
 export class ServerSource implements Source {
   readonly server: Server;
   readonly isCluster: boolean;
+  readonly databases: DatabaseSize[] = [];
 
   private constructor(server: Server, isCluster: boolean) {
     this.server = server;
@@ -25,15 +27,20 @@ export class ServerSource implements Source {
   }
 
   static async open(server: Server): Promise<ServerSource> {
-    return new ServerSource(server, infoField(await askOnce(server, 'INFO', 'cluster'), 'cluster_enabled') === '1');
+    const isCluster = infoField(await askOnce(server, 'INFO', 'cluster'), 'cluster_enabled') === '1';
+    const source = new ServerSource(server, isCluster);
+    for (const master of isCluster ? source.#mastersOf(await source.#stableRanges()) : [server]) {
+      source.databases.push(...databaseSizes(await askOnce(master, 'INFO', 'keyspace')));
+    }
+    return source;
   }
 
-  async *read(progress: ReadProgress): EventRuns {
-    if (!this.isCluster) return yield* snapshotOf(this.server, progress);
+  async *read(progress: ReadProgress, stop: AbortSignal): EventRuns {
+    if (!this.isCluster) return yield* snapshotOf(this.server, progress, stop);
     const ranges = await this.#stableRanges();
     for (const master of this.#mastersOf(ranges)) {
       progress.totalBytes = undefined;
-      yield* snapshotOf(master, progress);
+      yield* snapshotOf(master, progress, stop);
     }
     if (JSON.stringify(await this.#stableRanges()) !== JSON.stringify(ranges)) {
       throw new ImportError("the cluster's slots or masters changed meanwhile, so keys may be missing: import again");
@@ -61,10 +68,10 @@ export class ServerSource implements Source {
   }
 }
 
-async function* snapshotOf(server: Server, progress: ReadProgress): EventRuns {
+async function* snapshotOf(server: Server, progress: ReadProgress, stop: AbortSignal): EventRuns {
   const link = new ReplicaLink(server);
   try {
-    yield* link.snapshot(progress, false);
+    yield* link.snapshot(progress, false, stop);
   } finally {
     link.close();
   }

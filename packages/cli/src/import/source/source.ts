@@ -1,6 +1,7 @@
 /** What an import reads from: a file, a server or a cluster. */
 import type { RdbEvent } from '@torc/rdb/events';
 import type { RdbReader } from '@torc/rdb/read/rdb-reader';
+import type { DatabaseSize } from './database-sizes.ts';
 
 /** Events in runs, so that a promise is needed only for each chunk of input. Each run must be read to its end. */
 export type EventRuns = AsyncGenerator<Iterable<RdbEvent>, void, void>;
@@ -12,8 +13,10 @@ export interface ReadProgress {
 }
 
 export interface Source {
-  /** Reads everything. Each call starts again, and takes a new snapshot of a server. */
-  read(progress: ReadProgress): EventRuns;
+  /** The databases as far as they are known before reading. A cluster lists one for each master, and a file none. */
+  readonly databases: readonly DatabaseSize[];
+  /** Reads everything. Each call starts again, and takes a new snapshot of a server. `stop` makes it fail. */
+  read(progress: ReadProgress, stop: AbortSignal): EventRuns;
 }
 
 /** Pushes a chunk into the reader, and yields the events that it completes. */

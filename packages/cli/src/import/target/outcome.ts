@@ -21,6 +21,7 @@ const FATAL = new Set(['NOAUTH', 'WRONGPASS', 'NOPERM', 'DISKFULL', 'DAMAGED', '
 const FENCE_MS = 3500;
 const FIRST_PAUSE_MS = 50;
 const MAX_PAUSE_MS = 1000;
+const NOTE_AFTER_MS = 5000;
 const GIVE_UP_MS = 120_000;
 
 /** Returns the errors among `replies[from, to)`, including those within the reply of EXEC. */
@@ -44,10 +45,21 @@ export function setbackOf(errors: readonly ErrorReply[]): Setback | undefined {
 export class Backoff {
   readonly #beganMs = performance.now();
   #pauseMs = FIRST_PAUSE_MS;
+  #note: ((line: string) => void) | undefined;
+
+  /** `note` is called once, if the setback lasts. */
+  constructor(note: (line: string) => void) {
+    this.#note = note;
+  }
 
   async wait({ text, isUncertain }: Setback): Promise<void> {
-    if (performance.now() - this.#beganMs > GIVE_UP_MS) {
+    const elapsedMs = performance.now() - this.#beganMs;
+    if (elapsedMs > GIVE_UP_MS) {
       throw new ImportError(`the target has failed for two minutes (${safeText(text)}): check it with torc status`);
+    }
+    if (elapsedMs > NOTE_AFTER_MS) {
+      this.#note?.(`the target is failing (${safeText(text)}); retrying for up to two minutes`);
+      this.#note = undefined;
     }
     await sleep(isUncertain ? FENCE_MS : this.#pauseMs);
     this.#pauseMs = Math.min(2 * this.#pauseMs, MAX_PAUSE_MS);

@@ -12,7 +12,7 @@ import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { Wait } from '../key-sink.ts';
 import type { BatchConnection } from './batch-connection.ts';
 import { CommandBuffer } from './command-buffer.ts';
-import { Backoff, errorsIn, type Setback, setbackOf } from './outcome.ts';
+import { errorsIn, type Setback, setbackOf } from './outcome.ts';
 import { lossOf, type Target } from './target.ts';
 
 export interface RequestHandler<Subject> {
@@ -47,6 +47,11 @@ interface Round<Subject> {
 
 const ROUND_BYTES = 1024 * 1024;
 const ROUND_REQUESTS = 4096;
+/**
+ * A key's name is a view of a chunk of the input, and keeps all of it in memory. If most keys of the input are not
+ * imported, the chunks of a round are much larger than its commands.
+ */
+const ROUND_RETAINED_BYTES = 4 * ROUND_BYTES;
 const MAX_ROUNDS_IN_FLIGHT = 3;
 const MAX_BYTES_IN_FLIGHT = 8 * ROUND_BYTES;
 const MAX_SPARE_BUFFERS = 16;
@@ -60,6 +65,8 @@ export class RequestPump<Subject> {
   readonly #filling = new Map<BatchConnection, Batch<Subject>>();
   #fillingBytes = 0;
   #fillingRequests = 0;
+  readonly #retained = new Set<ArrayBufferLike>();
+  #retainedBytes = 0;
   #open: Request<Subject> | undefined;
   #openBuffer: CommandBuffer | undefined;
   readonly #inFlight: Round<Subject>[] = [];
@@ -77,6 +84,11 @@ export class RequestPump<Subject> {
 
   /** Starts a request. The caller writes its commands into the result, and calls `close` before anything else. */
   open(subject: Subject, db: number, key: Uint8Array): CommandBuffer {
+    const { buffer } = key;
+    if (!this.#retained.has(buffer)) {
+      this.#retained.add(buffer);
+      this.#retainedBytes += buffer.byteLength;
+    }
     return this.#openAt(subject, db, slotOf(positionOf(key, 0, key.length)), false);
   }
 
@@ -92,12 +104,16 @@ export class RequestPump<Subject> {
 
   /** Sends the requests once there are enough of them, and waits if too many are in flight. */
   pace(): Wait {
-    return this.#fillingBytes < ROUND_BYTES && this.#fillingRequests < ROUND_REQUESTS ? undefined : this.#advance();
+    const isFull =
+      this.#fillingBytes >= ROUND_BYTES ||
+      this.#fillingRequests >= ROUND_REQUESTS ||
+      this.#retainedBytes >= ROUND_RETAINED_BYTES;
+    return isFull ? this.#advance() : undefined;
   }
 
   /** Resolves when all requests have been settled or abandoned. */
   async drain(): Promise<void> {
-    for (const backoff = new Backoff(); ; ) {
+    for (const backoff = this.#target.newBackoff(); ; ) {
       this.#send();
       while (this.#inFlight.length > 0) await this.#retireRound();
       const setback = this.#setback;
@@ -149,6 +165,8 @@ export class RequestPump<Subject> {
     this.#filling.clear();
     this.#fillingBytes = 0;
     this.#fillingRequests = 0;
+    this.#retained.clear();
+    this.#retainedBytes = 0;
   }
 
   async #retireRound(): Promise<void> {

@@ -22,15 +22,17 @@ const AVOID_MS = 60_000;
 export class Target {
   readonly #seed: string;
   readonly #credentials: Credentials;
+  readonly #note: (line: string) => void;
   readonly #addresses: Set<string>;
   readonly #avoidedUntilMs = new Map<string, number>();
   readonly #connections = new Map<string, { readonly address: string; readonly connection: BatchConnection }>();
   /** The connection for each slot, by database. */
   readonly #routes = new Map<number, readonly BatchConnection[]>();
 
-  constructor({ host, port, credentials }: Asked) {
+  constructor({ host, port, credentials }: Asked, note: (line: string) => void) {
     this.#seed = addressOf(host, port);
     this.#credentials = credentials;
+    this.#note = note;
     this.#addresses = new Set([this.#seed]);
   }
 
@@ -49,9 +51,13 @@ export class Target {
     for (const db of this.#routes.keys()) await this.#route(db);
   }
 
+  newBackoff(): Backoff {
+    return new Backoff(this.#note);
+  }
+
   /** Sends an idempotent command to any node, with retries. An error about the command itself is returned. */
   async attempt(db: number, ...words: readonly Word[]): Promise<Reply> {
-    for (const backoff = new Backoff(); ; ) {
+    for (const backoff = this.newBackoff(); ; ) {
       const connection = this.#connection(undefined, db);
       const replies = await connection.send(commandBytes(words), 1);
       const setback = replies.length === 0 ? lossOf(connection) : setbackOf(errorsIn(replies, 0, 1));
@@ -76,6 +82,13 @@ export class Target {
       count += keys.length;
     } while (cursor !== '0' && count < enough);
     return count;
+  }
+
+  /** Whether the target has a function library with exactly this source. */
+  async hasLibrary(code: Uint8Array): Promise<boolean> {
+    // Each library is a list of names and values, which ends with `library_code`.
+    const libraries = (await this.ask(0, 'FUNCTION', 'LIST', 'WITHCODE')) as readonly (readonly Uint8Array[])[];
+    return libraries.some((fields) => Buffer.compare(fields.at(-1) as Uint8Array, code) === 0);
   }
 
   close(): void {
