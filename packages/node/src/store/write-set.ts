@@ -273,7 +273,7 @@ export class WriteSet implements PageReader, PageEditor {
     const collision = this.#lastWith(hash);
     const previous = this.#findFrom(collision, key);
     const needsRecord = context !== undefined || previous?.record !== undefined;
-    const before = this.#writes.at(-1) ?? NO_WRITES;
+    const before = context?.length === 0 ? this.#totalsBefore(previous) : (this.#writes.at(-1) ?? NO_WRITES);
     // An edit that also changes its head's expiry has been admitted already. It may be a removal on a full disk.
     let totals =
       previous?.draft !== undefined && previous.type === next.type
@@ -282,6 +282,18 @@ export class WriteSet implements PageReader, PageEditor {
     const record = needsRecord ? this.#store.draft(this.record(key), next, context) : undefined;
     if (record !== undefined) totals = this.#store.admitRecord(record, next, totals);
     this.#add(key, next, { hash, collision, previous, record, draft: undefined, totals });
+  }
+
+  /**
+   * Returns the totals so far, without the final writes if `replaced` is the last and they are all of its key. These
+   * are never stored: the record of a write that has seen nothing includes them as siblings. Counting each record would
+   * make the estimate quadratic.
+   */
+  #totalsBefore(replaced: PendingWrite | undefined): WriteTotals {
+    const writes = this.#writes;
+    let kept = writes.length;
+    for (let write = replaced; write && write === writes[kept - 1] && !write.draft; write = write.previous) kept -= 1;
+    return { logBytes: writes[kept - 1]?.logBytes ?? 0, highest: writes.at(-1)?.highest ?? 0 };
   }
 
   #add(key: EngineKey, next: NextVersion, { hash, collision, previous, record, draft, totals }: Addition): void {
