@@ -16,14 +16,18 @@ const PRIME_5 = 0x165667b1;
 const STRIPE_BYTES = 16;
 
 export function xxh32(bytes: Uint8Array, start: number, end: number, seed = 0): number {
-  const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  return xxh32OfWords(new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), start, end, seed);
+}
+
+/** Like `xxh32`, for callers that hash many ranges of one array. */
+export function xxh32OfWords(words: DataView, start: number, end: number, seed: number): number {
   const stripes = start + ((end - start) & -STRIPE_BYTES);
   let hash = (stripes > start ? hashStripes(words, start, stripes, seed) : seed + PRIME_5) + (end - start);
   let at = stripes;
   for (; at + 4 <= end; at += 4) {
     hash = Math.imul(rotate(hash + Math.imul(words.getInt32(at, true), PRIME_3), 17), PRIME_4);
   }
-  for (; at < end; at += 1) hash = Math.imul(rotate(hash + Math.imul(bytes[at] as number, PRIME_5), 11), PRIME_1);
+  for (; at < end; at += 1) hash = Math.imul(rotate(hash + Math.imul(words.getUint8(at), PRIME_5), 11), PRIME_1);
   hash = Math.imul(hash ^ (hash >>> 15), PRIME_2);
   hash = Math.imul(hash ^ (hash >>> 13), PRIME_3);
   return (hash ^ (hash >>> 16)) >>> 0;

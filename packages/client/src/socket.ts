@@ -1,6 +1,6 @@
 /** Implements `Machine` with Node's TCP and TLS sockets, timers and random bytes. No other client file does I/O. */
 import { randomBytes, X509Certificate } from 'node:crypto';
-import { connect, isIP, type LookupFunction, type Socket, type TcpSocketConnectOpts } from 'node:net';
+import { connect, type ConnectOpts, isIP, type LookupFunction, type Socket, type TcpSocketConnectOpts } from 'node:net';
 import { checkServerIdentity, connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { TorcError } from './api/errors.ts';
 import type { Machine } from './connection/machine.ts';
@@ -24,14 +24,21 @@ export const MACHINE: Machine = {
 
 /**
  * Returns a function that opens TCP or TLS connections. If `lookup` is given, it is used instead of Node's DNS lookup.
+ * If `buffer` is given, all connections read into it, instead of allocating memory for each read.
  */
-export function dialWith(lookup: LookupFunction | undefined): Machine['dial'] {
+export function dialWith(lookup: LookupFunction | undefined, buffer?: Uint8Array): Machine['dial'] {
   return (address, events, tls) => {
     const colon = address.lastIndexOf(':');
     const [host, port] = [address.slice(0, colon).replaceAll(/^\[|\]$/g, ''), Number(address.slice(colon + 1))];
-    const socket = (
-      tls === undefined ? connect({ host, port, lookup }) : secured({ host, port, lookup }, tls)
-    ).setNoDelay(true);
+    const onread = buffer && {
+      buffer,
+      callback(count: number): boolean {
+        events.data(buffer.subarray(0, count));
+        return true;
+      },
+    };
+    const options = { host, port, lookup, onread };
+    const socket = (tls === undefined ? connect(options) : secured(options, tls)).setNoDelay(true);
     let why = 'the other side closed the connection';
     socket.setTimeout(CONNECT_MS, () => {
       why =
@@ -81,12 +88,16 @@ export function requireUsable(tls: TlsOptions): SecureContext {
 }
 
 /** Opens a TLS connection, and verifies the server's certificate. */
-export function secured({ host = '', port, lookup }: TcpSocketConnectOpts, tls: TlsOptions): Socket {
+export function secured(
+  { host = '', port, lookup, onread }: TcpSocketConnectOpts & ConnectOpts,
+  tls: TlsOptions,
+): Socket {
   const name = tls.serverName ?? host;
   return connectTls({
     host,
     port,
     lookup,
+    ...(onread && { onread }),
     secureContext: CONTEXTS.get(tls) ?? requireUsable(tls),
     // An IP address must not be sent as a server name (RFC 6066), but the certificate is still checked against it.
     servername: isIP(name) === 0 ? name : '',

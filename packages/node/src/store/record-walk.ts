@@ -4,6 +4,7 @@ import { CodecError, DamageError } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { Engine } from '@torc/storage/engine';
+import { ScanBlocks } from '@torc/storage/read/scan-blocks';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { BlockSource } from '@torc/storage/sstable/block-source';
 import { EngineKey, KEY_PREFIX_BYTES, type KeyRange, writeKeyPrefix } from '@torc/storage/key';
@@ -22,10 +23,12 @@ export class RecordWalk {
   readonly cursor: Cursor;
   readonly #engine: Engine;
   readonly #range: KeyRange;
+  readonly #scanBlocks: ScanBlocks | undefined;
 
   constructor(engine: Engine, snapshot: Snapshot, range: KeyRange, blocks?: BlockSource) {
     this.#engine = engine;
     this.#range = range;
+    this.#scanBlocks = blocks instanceof ScanBlocks ? blocks : undefined;
     this.cursor = snapshot.cursor(range, blocks);
   }
 
@@ -85,6 +88,8 @@ export class RecordWalk {
     for (;;) {
       const code = call();
       if (code !== NEEDS_DISK) return this.#arrive(code);
+      const { wants } = this.cursor;
+      if (wants !== undefined && this.#scanBlocks !== undefined && (await this.#scanBlocks.load(wants))) continue;
       await this.#engine.provide(this.cursor);
     }
   }

@@ -71,7 +71,7 @@ export function compressLz4Block(input: Uint8Array, room: Uint8Array = ROOM): Ui
     anchor = end;
   }
   to = putToken(output, to, length - anchor, 0);
-  for (let i = anchor; i < length; i += 1) output[to + i - anchor] = input[i] as number;
+  copyBytes(input, anchor, length, output, to);
   const end = to + length - anchor;
   return output === room && room !== ROOM ? output.subarray(0, end) : output.slice(0, end);
 }

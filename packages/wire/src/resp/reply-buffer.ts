@@ -65,6 +65,8 @@ export class ReplyBuffer {
   /** Offset of the next byte to write. */
   end = 0;
   protocol: RespProtocol = 2;
+  /** A command whose client will ask for many large replies may raise this, so that they share one array. */
+  keepBytes: number = KEEP_BYTES;
   /** A DataView of `bytes`, created on first use. */
   #words: DataView | undefined;
   /**
@@ -262,7 +264,7 @@ export class ReplyBuffer {
    */
   discard(count: number, lent: boolean): void {
     const left = this.end - count;
-    if (lent || (left === 0 && this.bytes.length > KEEP_BYTES)) {
+    if (lent || (left === 0 && this.bytes.length > this.keepBytes)) {
       const fresh = new Uint8Array(Math.max(FIRST_BYTES, left));
       copyBytes(this.bytes, count, this.end, fresh, 0);
       if (this.bytes.length > KEEP_BYTES) {
