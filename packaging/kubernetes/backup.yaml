@@ -40,8 +40,7 @@ spec:
                 - sh
                 - -ec
                 - |
-                  torc backup create "$LOCATION"
-                  torc backup verify "$LOCATION"
+                  torc backup create "$LOCATION" --verify
                   torc backup prune "$LOCATION" --keep 7
               env:
                 - { name: TORC_URL, value: 'rediss://torc:7379' }

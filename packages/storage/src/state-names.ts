@@ -35,3 +35,5 @@ export const STATE_KEPT_LOG = 10;
 export const STATE_STRAY_KEYS = 11;
 /** The time at which `torc backup create` last reported a complete backup to this node, in ms since 1970. */
 export const STATE_LAST_BACKUP_MS = 12;
+/** The number by which backups recognize the store that this node belongs to, or 0 before its first backup. */
+export const STATE_STORE_ID = 13;

@@ -1,95 +1,91 @@
 /** Measures a full backup beside `cp` and `sync`, and the size of an incremental one. */
 import { execFile } from 'node:child_process';
-import { randomFillSync, randomInt } from 'node:crypto';
+import { randomInt } from 'node:crypto';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
 import { describeMachine } from '../machine.ts';
-import { mainFileOf, nodeNames, ringPrograms } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
-import { type ServerProcess, startServer } from '../server-process.ts';
+import type { ServerProcess } from '../server-process.ts';
+import { spreadOf } from '../spread.ts';
 import { machineText, mebibytes, ratio, table } from '../text.ts';
+import { keyCountOf, loadedNodes, TORC, write } from './loaded-nodes.ts';
 import type { BackupBenchOptions } from './options.ts';
-
-const BATCH_KEYS = 1000;
-const MAX_ATTEMPTS = 600;
-const TORC = ['--conditions=torc-src', mainFileOf()];
 
 const run = promisify(execFile);
 
 interface Measured {
   readonly seconds: number;
+  /** The CPU time of all nodes. */
+  readonly cpuSeconds: number;
   readonly transferredBytes: number;
   readonly addedBytes: number;
 }
 
 export async function benchBackup(options: BackupBenchOptions): Promise<void> {
-  const { megabytes, valueBytes, nodes } = options;
+  const { megabytes, valueBytes, nodes, rounds } = options;
   const folder = makeDataRoot(options.dataFolder);
   const machine = describeMachine(folder);
-  const servers = await startNodes(folder, nodes);
+  const nodesFolder = options.keptFolder ?? folder;
+  const servers = await loadedNodes(nodesFolder, options);
   try {
     const port = servers[0]?.port ?? 0;
-    const keyCount = Math.ceil((megabytes * 1e6) / valueBytes);
-    await write(port, keyCount, valueBytes, (index) => index);
-    // Neither side should compete with compactions, or copy data that they are about to replace.
-    await run(process.execPath, [...TORC, 'compact', '--port', String(port)]);
+    const target = join(folder, 'target');
     await run('redis-cli', ['-e', '-p', String(port), 'save']);
-    await run('sync');
-    const copy = 'cp -R --reflink=never "$0"/n1/checkpoints/save-* "$0"/copy && sync';
-    const [copySeconds] = await timed(() => run('sh', ['-c', copy, folder]));
-    await run('rm', ['-r', join(folder, 'copy')]);
-    const full = await backUp(port, folder);
+    const [copySeconds, full]: [number[], Measured[]] = [[], []];
+    for (let round = 0; round < rounds; round += 1) {
+      await clear(target);
+      copySeconds.push(await copy(join(nodesFolder, 'n1'), target));
+      await clear(target);
+      full.push(await backUp(servers, target));
+    }
+    const keyCount = keyCountOf(options);
     await write(port, Math.ceil(keyCount / 100), valueBytes, () => randomInt(keyCount));
-    const incremental = await backUp(port, folder);
-    const rows = Object.entries({ full, incremental }).map(([name, { seconds, transferredBytes, addedBytes }]) => [
-      name,
-      seconds.toFixed(1),
-      ratio(copySeconds / seconds),
-      mebibytes(transferredBytes),
-      `${((100 * transferredBytes) / full.transferredBytes).toFixed(1)} %`,
-      mebibytes(addedBytes),
-    ]);
+    const incremental = await backUp(servers, target);
     process.stdout.write(`${machineText(machine, `${megabytes} MB on ${nodes} node(s)`)}\n`);
-    process.stdout.write(`cp and sync: ${copySeconds.toFixed(1)} s\n`);
-    process.stdout.write(`${table(['backup', 'seconds', 'speed / cp', 'transferred', 'of full', 'stored'], rows)}\n`);
+    process.stdout.write(report(copySeconds, full, incremental));
     writeResult(options.jsonFile, { bench: 'backup', machine, options, copySeconds, full, incremental });
   } finally {
-    await Promise.all(servers.map((server) => server.kill()));
+    await Promise.all(servers.map((server) => server.stop()));
   }
 }
 
-async function startNodes(folder: string, count: number): Promise<ServerProcess[]> {
-  const args = [...TORC, 'start', '--port', '0', '--data', join(folder, 'n1')];
-  const standalone = { file: process.execPath, args, ready: /^torc ready resp=\S+:(\d+)/m };
-  const programs = count === 1 ? [standalone] : await ringPrograms(folder, mainFileOf(), [], nodeNames(count));
-  return Promise.all(programs.map(startServer));
+function report(copies: readonly number[], fulls: readonly Measured[], incremental: Measured): string {
+  const copied = spreadOf(copies);
+  const full = fulls.toSorted((a, b) => a.seconds - b.seconds)[fulls.length >> 1] as Measured;
+  const rows = Object.entries({ full, incremental }).map(([name, measured]) => [
+    name,
+    measured.seconds.toFixed(1),
+    ratio(copied.median / measured.seconds),
+    measured.cpuSeconds.toFixed(1),
+    mebibytes(measured.transferredBytes),
+    `${((100 * measured.transferredBytes) / full.transferredBytes).toFixed(1)} %`,
+    mebibytes(measured.addedBytes),
+  ]);
+  const head = ['backup', 'seconds', 'speed / cp', "nodes' CPU s", 'transferred', 'of full', 'stored'];
+  const [median, min, max] = [copied.median, copied.min, copied.max].map((seconds) => seconds.toFixed(1));
+  return `cp and sync: ${median} s (${min} to ${max})\n${table(head, rows)}\n`;
 }
 
-/** Writes that an overloaded node rejects are repeated. */
-async function write(port: number, count: number, valueBytes: number, keyOf: (index: number) => number): Promise<void> {
-  using client = await RawClient.connect(port);
-  const set = async (index: number): Promise<void> => {
-    const words = ['SET', `key:${keyOf(index)}`, randomFillSync(Buffer.alloc(valueBytes, 'x'), 0, valueBytes >> 1)];
-    for (let attempt = 1; ; attempt += 1) {
-      const reply = await client.command(...words);
-      if (reply === 'OK') return;
-      if (attempt === MAX_ATTEMPTS) throw new Error(`SET failed: ${textOf(reply)}`);
-      await sleep(100);
-    }
-  };
-  for (let first = 0; first < count; first += BATCH_KEYS) {
-    await Promise.all(Array.from({ length: Math.min(BATCH_KEYS, count - first) }, (_, at) => set(first + at)));
-  }
+async function clear(target: string): Promise<void> {
+  await rm(target, { recursive: true, force: true });
+  await run('sync');
 }
 
-async function backUp(port: number, folder: string): Promise<Measured> {
-  const args = [...TORC, 'backup', 'create', join(folder, 'backups'), '--port', String(port), '--json'];
+/** Copies a node's newest checkpoint, and returns the seconds that this took. */
+async function copy(dataFolder: string, target: string): Promise<number> {
+  const line = 'cp -R --reflink=never "$(ls -dt "$0"/checkpoints/save-* | head -n 1)" "$1" && sync';
+  const [seconds] = await timed(() => run('sh', ['-c', line, dataFolder, target]));
+  return seconds;
+}
+
+async function backUp(servers: readonly ServerProcess[], target: string): Promise<Measured> {
+  const cpuMs = (): number => servers.reduce((sum, server) => sum + server.cpuMs(), 0);
+  const args = [...TORC, 'backup', 'create', target, '--port', String(servers[0]?.port), '--json'];
+  const cpuMsBefore = cpuMs();
   const [seconds, { stdout }] = await timed(() => run(process.execPath, args));
   const { transferredBytes, addedBytes } = JSON.parse(stdout) as Measured;
-  return { seconds, transferredBytes, addedBytes };
+  return { seconds, cpuSeconds: (cpuMs() - cpuMsBefore) / 1000, transferredBytes, addedBytes };
 }
 
 async function timed<T>(work: () => Promise<T>): Promise<[seconds: number, result: T]> {

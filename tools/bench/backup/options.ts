@@ -1,12 +1,14 @@
 /** The options of `npm run bench -- backup`, and their help. */
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { whole } from '../arguments.ts';
 import { runArguments, type RunOptions, runOptions, text } from '../run-options.ts';
 
-export interface BackupBenchOptions extends Pick<RunOptions, 'jsonFile' | 'dataFolder'> {
+export interface BackupBenchOptions extends Pick<RunOptions, 'rounds' | 'jsonFile' | 'dataFolder'> {
   readonly megabytes: number;
   readonly valueBytes: number;
   readonly nodes: number;
+  readonly keptFolder: string | undefined;
 }
 
 export const backupHelp = `npm run bench -- backup [options]
@@ -17,6 +19,8 @@ data. Then overwrites a random 1 % of the keys, and counts the bytes that an inc
   --megabytes N     the size of the values (5000)
   --value-bytes N   the size of one value (1000)
   --nodes N         1 for a standalone node, or the size of a ring (3)
+  --rounds N        copies and full backups, in turn (3)
+  --keep FOLDER     keep the nodes' data there, so that the next run need not load it
   --quick           50 MB: to see that it runs, not to quote
   --json FILE       where the numbers go (build/bench/backup.json)
   --dir FOLDER      where the data and the backups go, on a real disk (build/bench)
@@ -25,14 +29,16 @@ data. Then overwrites a random 1 % of the keys, and counts the bytes that an inc
 
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
 export function parseBackupOptions(args: readonly string[]): BackupBenchOptions | undefined {
-  const { json, dir, quick, help } = runArguments;
-  const options = { json, dir, quick, help, megabytes: text, 'value-bytes': text, nodes: text };
+  const { rounds, json, dir, quick, help } = runArguments;
+  const options = { rounds, json, dir, quick, help, keep: text, megabytes: text, 'value-bytes': text, nodes: text };
   const { values } = parseArgs({ args: [...args], options });
   if (values.help) return undefined;
-  const { jsonFile, dataFolder } = runOptions('backup', values, { rounds: 1, seconds: 1 });
+  const run = runOptions('backup', values, { rounds: 3, seconds: 1 });
   return {
-    jsonFile,
-    dataFolder,
+    rounds: run.rounds,
+    jsonFile: run.jsonFile,
+    dataFolder: run.dataFolder,
+    keptFolder: values.keep === undefined ? undefined : resolve(values.keep),
     megabytes: whole('--megabytes', values.megabytes ?? (values.quick ? '50' : '5000'), 1, 1_000_000),
     valueBytes: whole('--value-bytes', values['value-bytes'] ?? '1000', 2, 100_000),
     nodes: whole('--nodes', values.nodes ?? '3', 1, 3),

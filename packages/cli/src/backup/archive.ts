@@ -7,10 +7,12 @@
  * 3. A folder with neither file holds parts that later backups still need, after its own backup was pruned.
  */
 import { randomBytes } from 'node:crypto';
+import { ByteReader } from '@torc/base/byte-reader';
+import { ByteWriter } from '@torc/base/byte-writer';
 import { groupBy } from '@torc/base/group-by';
-import { NativeCompressor } from '@torc/server/ports/compressor-native';
+import { type Block, rawBytesOf, unpackBlocks } from '@torc/server/backup/block';
 import { BackupError, DamagedBackup } from './backup-error.ts';
-import { type Manifest, type Part, parseManifest, sha256Of } from './manifest.ts';
+import { type Manifest, type Part, parseManifest, sha256Of, totalOf } from './manifest.ts';
 import type { StoredFile, Target } from './target.ts';
 
 export const MANIFEST = 'manifest';
@@ -21,7 +23,6 @@ export const HEARTBEAT_MS = 60_000;
 
 const ID = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-[0-9a-f]{6}$/;
 const FILE = /\/(manifest|running|\d+\.(data|index))(\.tmp)?$/;
-const LZ4 = 1;
 
 export interface Folder {
   readonly id: string;
@@ -33,7 +34,6 @@ export type PartSource = Pick<Archive, 'read' | 'pathOf'>;
 
 export class Archive {
   readonly target: Target;
-  readonly #compressor = new NativeCompressor();
 
   constructor(target: Target) {
     this.target = target;
@@ -61,6 +61,19 @@ export class Archive {
     throw new BackupError(`there is no backup ${id} in ${location}: torc backup list shows the ids`);
   }
 
+  /** Returns the newest manifest that can be read. `onDamaged` receives a message for each newer one. */
+  async newestIntact(onDamaged: (message: string) => void): Promise<Manifest | undefined> {
+    for (const { id } of (await this.folders()).filter(({ state }) => state === 'complete').reverse()) {
+      try {
+        return await this.manifest(id);
+      } catch (error) {
+        if (!(error instanceof DamagedBackup)) throw error;
+        onDamaged(error.message);
+      }
+    }
+    return undefined;
+  }
+
   async manifest(id: string): Promise<Manifest> {
     const name = `${id}/${MANIFEST}`;
     const manifest = parseManifest(await this.#get(name), this.pathOf(name));
@@ -68,19 +81,28 @@ export class Archive {
     return manifest;
   }
 
-  async write(name: string, raw: Uint8Array): Promise<Part> {
-    const bytes = this.#compressor.compress(LZ4, raw);
-    await this.target.put(name, bytes);
-    return { name, sizeBytes: bytes.length, rawBytes: raw.length, sha256: sha256Of(bytes) };
+  async write(name: string, blocks: readonly Block[]): Promise<Part> {
+    const chunks = blocks.flatMap(([rawBytes, compressed]) => {
+      const header = new ByteWriter(32);
+      header.varint(rawBytes);
+      header.varint(compressed.length);
+      return [header.written, compressed];
+    });
+    const [sizeBytes, sha256] = [totalOf(chunks, ({ length }) => length), sha256Of(...chunks)];
+    await this.target.put(name, chunks);
+    return { name, sizeBytes, rawBytes: rawBytesOf(blocks), sha256 };
   }
 
   /** Returns the uncompressed contents of a part, or rejects with a `DamagedBackup`. */
-  async read({ name, sizeBytes, rawBytes, sha256 }: Part): Promise<Uint8Array> {
+  async read({ name, sizeBytes, sha256 }: Part): Promise<Uint8Array> {
     const bytes = await this.#get(name);
     const damaged = (problem: string): Error => new DamagedBackup(`${this.pathOf(name)} is damaged: ${problem}`);
     if (bytes.length !== sizeBytes) throw damaged(`it has ${bytes.length} bytes instead of ${sizeBytes}`);
     if (sha256Of(bytes) !== sha256) throw damaged('its checksum does not match');
-    return this.#compressor.decompress(LZ4, bytes, rawBytes);
+    const reader = new ByteReader(this.pathOf(name), bytes);
+    const blocks: Block[] = [];
+    while (!reader.isDone) blocks.push([reader.varint(), reader.raw(reader.varint())]);
+    return unpackBlocks(blocks);
   }
 
   pathOf(name: string): string {

@@ -11,5 +11,10 @@ export class DamagedBackup extends BackupError {
 
 /** A request failed for a reason that may pass, such as a failover. */
 export class Interruption extends BackupError {
-  override readonly name = 'Interruption';
+  override readonly name: string = 'Interruption';
+}
+
+/** A leader's partition is not the one that the plan named. */
+export class ShareChanged extends Interruption {
+  override readonly name = 'ShareChanged';
 }

@@ -4,6 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 import { codeOf } from '@torc/server/process/error-code';
 import { syncDirectoryOnPool } from '@torc/server/process/sync-directory';
 import { BackupError } from './backup-error.ts';
+import { totalOf } from './manifest.ts';
 import type { StoredFile, Target } from './target.ts';
 
 export class DirectoryTarget implements Target {
@@ -34,17 +35,17 @@ export class DirectoryTarget implements Target {
     return this.#attempt('read', name, (path) => unlessMissing(readFile(path)));
   }
 
-  put(name: string, bytes: Uint8Array): Promise<void> {
+  put(name: string, chunks: readonly Uint8Array[]): Promise<void> {
     return this.#attempt('write', name, async (path) => {
-      await makeDirectory(dirname(path));
-      const file = await open(`${path}.tmp`, 'w', 0o600);
       try {
-        await file.writeFile(bytes);
-        await file.sync();
-      } finally {
-        await file.close();
+        await makeDirectory(dirname(path));
+        await writeDurably(`${path}.tmp`, chunks);
+        await rename(`${path}.tmp`, path);
+      } catch (error) {
+        // A leftover would look like a running backup, and keep `prune` from freeing a full disk.
+        await Promise.allSettled([this.delete(`${name}.tmp`)]);
+        throw error;
       }
-      await rename(`${path}.tmp`, path);
       await syncDirectoryOnPool(dirname(path));
     });
   }
@@ -64,8 +65,25 @@ export class DirectoryTarget implements Target {
       return await work(join(this.#root, name));
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
-      throw new BackupError(`cannot ${verb} ${join(this.location, name)}: ${(error as Error).message}`);
+      const advice = ['ENOSPC', 'EDQUOT'].includes(codeOf(error) ?? '')
+        ? '; free space, with torc backup prune for example'
+        : '';
+      throw new BackupError(`cannot ${verb} ${join(this.location, name)}: ${(error as Error).message}${advice}`);
     }
+  }
+}
+
+async function writeDurably(path: string, chunks: readonly Uint8Array[]): Promise<void> {
+  const file = await open(path, 'w', 0o600);
+  try {
+    const { bytesWritten } = await file.writev([...chunks]);
+    // `writev` stops without an error when the disk becomes full. Writing the rest reports the cause.
+    if (bytesWritten < totalOf(chunks, ({ length }) => length)) {
+      await file.writeFile(Buffer.concat(chunks).subarray(bytesWritten));
+    }
+    await file.sync();
+  } finally {
+    await file.close();
   }
 }
 

@@ -42,6 +42,8 @@ export interface Manifest {
   readonly finishedMs: number;
   readonly release: string;
   readonly clusterId: string | null;
+  /** See `store-id.ts`. */
+  readonly storeId: number;
   readonly databases: readonly PlannedDatabase[];
   /** The lines of ACL LIST. In these and in the libraries, each character stands for one byte. */
   readonly users: readonly string[];
@@ -82,8 +84,8 @@ export function totalOf<T>(items: readonly T[], amount: (item: T) => number): nu
   return items.reduce((sum, item) => sum + amount(item), 0);
 }
 
-export function sha256Of(bytes: Uint8Array): string {
-  return createHash('sha256').update(bytes).digest('hex');
+export function sha256Of(...chunks: readonly Uint8Array[]): string {
+  return chunks.reduce((hash, chunk) => hash.update(chunk), createHash('sha256')).digest('hex');
 }
 
 function checksumLine(body: Uint8Array): Buffer {

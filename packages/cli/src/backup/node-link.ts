@@ -3,15 +3,19 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/connection/pipeline';
 import { addressOf } from '@torc/client/connection/redis-url';
 import { setupOf } from '@torc/client/connection/setup';
+import { dialWith } from '@torc/client/socket';
 import type { Plan, PlannedShare } from '@torc/server/admin/backup-plan';
 import { AskError } from '@torc/server/net/ask-server';
+import { lookupHost } from '@torc/server/net/host-names';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ask, type Asked } from '../ask-node.ts';
 import { MACHINE } from '../machine.ts';
 import { BackupError, Interruption } from './backup-error.ts';
+import { totalOf } from './manifest.ts';
 
 const REPLY_TIMEOUT_MS = 30_000;
+const READ_BYTES: number = 512 * 1024;
 const RETRY_DELAYS_MS = [50, 200, 500, 1000, 2000, 4000, 8000, 8000, 8000];
 
 /** The errors that a retry cannot fix. */
@@ -24,8 +28,11 @@ export class NodeLink {
   /** The bytes of the requests and replies that went through `read`, without their framing. */
   transferredBytes = 0;
   readonly #address: string;
+  readonly #machine = { ...MACHINE, dial: dialWith(lookupHost, new Uint8Array(READ_BYTES)) };
   readonly #pipelines = new Map<string, Pipeline>();
-  readonly #failedLeaders = new Set<string>();
+  /** The other members that cannot be used directly. */
+  readonly #failed = new Set<string>();
+  #isCancelled = false;
 
   constructor({ host, port, credentials }: Asked) {
     this.asked = { host, port, credentials };
@@ -46,7 +53,8 @@ export class NodeLink {
   }
 
   /** Rejects with an `Interruption` if a retry may succeed, and otherwise with a `BackupError`. */
-  ask(words: Words): Promise<Reply> {
+  async ask(words: Words): Promise<Reply> {
+    this.throwIfCancelled();
     return this.#askAt(this.#address, words);
   }
 
@@ -54,31 +62,54 @@ export class NodeLink {
    * Like `ask`, for a repeatable request that names a snapshot. It goes directly to the leader, unless that has failed
    * before. If the leader's address leads to another ring from here, that ring does not know the snapshot.
    */
-  async read({ leader }: PlannedShare, words: Words): Promise<Reply> {
-    const address = leader && addressOf(leader.host, leader.port);
+  async read(share: PlannedShare, words: Words): Promise<Reply> {
+    this.throwIfCancelled();
+    const address = this.#directTo(share);
     let reply: Reply | undefined;
-    if (address !== undefined && !this.#failedLeaders.has(address)) {
+    if (address !== undefined) {
       try {
         reply = await this.#askAt(address, words);
       } catch (error) {
         if (!(error instanceof BackupError)) throw error;
-        this.#failedLeaders.add(address);
+        this.#failed.add(address);
       }
     }
     reply ??= await this.ask(words);
-    for (const item of [words, reply].flat()) if (item instanceof Uint8Array) this.transferredBytes += item.length;
+    this.transferredBytes += payloadBytes(words) + payloadBytes(reply);
     return reply;
   }
 
-  /** Tells every reachable leader that a backup is complete, so that the metric survives the loss of a node. */
-  async reportDone({ shares }: Plan): Promise<void> {
-    const leaders = shares.flatMap(({ leader }) => (leader === undefined ? [] : [addressOf(leader.host, leader.port)]));
-    const addresses = [...new Set([this.#address, ...leaders])].filter((one) => !this.#failedLeaders.has(one));
-    await Promise.allSettled(addresses.map((address) => this.#askAt(address, ['TORC.BACKUP', 'DONE'])));
+  /**
+   * Sends a request to every member that can be reached, so that its effect survives the loss of a node. The cluster id
+   * is appended, and failures are ignored.
+   */
+  async tellAll({ clusterId, others }: Plan, words: Words): Promise<void> {
+    const addresses = others.map(({ host, port }) => addressOf(host, port)).filter((one) => !this.#failed.has(one));
+    const request = clusterId === null ? words : [...words, clusterId];
+    await Promise.allSettled([this.#address, ...addresses].map((address) => this.#askAt(address, request)));
+  }
+
+  /** Frees a snapshot, even after `cancel`. A failure is ignored, because the snapshot then expires. */
+  async free(share: PlannedShare, words: Words): Promise<void> {
+    await Promise.allSettled([this.#askAt(this.#directTo(share) ?? this.#address, words)]);
+  }
+
+  /** Makes all further requests fail with a `BackupError`. */
+  cancel(): void {
+    this.#isCancelled = true;
+  }
+
+  throwIfCancelled(): void {
+    if (this.#isCancelled) throw new BackupError('stopped by a signal');
   }
 
   close(): void {
     for (const pipeline of this.#pipelines.values()) pipeline.close();
+  }
+
+  #directTo({ leader }: PlannedShare): string | undefined {
+    const address = leader && addressOf(leader.host, leader.port);
+    return address !== undefined && this.#failed.has(address) ? undefined : address;
   }
 
   #planWords(): Words {
@@ -104,7 +135,13 @@ export class NodeLink {
   #pipelineTo(address: string): Pipeline {
     let pipeline = this.#pipelines.get(address);
     if (pipeline === undefined || pipeline.hasEnded) {
-      pipeline = new Pipeline(MACHINE, address, DEFAULT_PIPELINE_LIMITS, () => {}, setupOf(this.asked.credentials, 0));
+      pipeline = new Pipeline(
+        this.#machine,
+        address,
+        DEFAULT_PIPELINE_LIMITS,
+        () => {},
+        setupOf(this.asked.credentials, 0),
+      );
       this.#pipelines.set(address, pipeline);
     }
     return pipeline;
@@ -123,6 +160,11 @@ export async function withRetries<T>(work: (isRetry: boolean) => Promise<T>, pro
       await sleep(delayMs);
     }
   }
+}
+
+function payloadBytes(value: unknown): number {
+  if (value instanceof Uint8Array) return value.length;
+  return Array.isArray(value) ? totalOf(value, payloadBytes) : 0;
 }
 
 function planIn(reply: Reply): Plan {

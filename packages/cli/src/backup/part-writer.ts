@@ -1,28 +1,40 @@
 /** Divides a stream of bytes into the parts of a backup. One part is written while the next is being filled. */
 import { ByteWriter } from '@torc/base/byte-writer';
+import { type Block, packBlocks, rawBytesOf } from '@torc/server/backup/block';
+import type { Archive } from './archive.ts';
 import type { Part } from './manifest.ts';
 
 export class PartWriter {
-  /** The part that is being filled. */
-  buffer: ByteWriter = new ByteWriter();
-  readonly #store: (raw: Uint8Array) => Promise<Part>;
+  /** The bytes that follow the blocks so far, and are not compressed yet. */
+  readonly buffer: ByteWriter = new ByteWriter();
+  readonly #archive: Archive;
+  readonly #nextName: () => string;
   readonly #partBytes: number;
   readonly #parts: Part[] = [];
+  #blocks: Block[] = [];
   #writing: Promise<unknown> = Promise.resolve();
 
-  constructor(store: (raw: Uint8Array) => Promise<Part>, partBytes: number) {
-    this.#store = store;
+  /** A part ends once it has `partBytes` before compression. */
+  constructor(archive: Archive, nextName: () => string, partBytes: number) {
+    this.#archive = archive;
+    this.#nextName = nextName;
     this.#partBytes = partBytes;
+  }
+
+  /** Appends bytes that are already compressed. */
+  addBlocks(blocks: readonly Block[]): void {
+    this.#packBuffer();
+    this.#blocks.push(...blocks);
   }
 
   /** Call wherever a part may end. */
   async mayCut(): Promise<void> {
-    if (this.buffer.end >= this.#partBytes) await this.#cut();
+    if (rawBytesOf(this.#blocks) + this.buffer.end >= this.#partBytes) await this.#cut();
   }
 
   /** Resolves when all parts are durable. */
   async finish(): Promise<Part[]> {
-    if (this.buffer.end > 0) await this.#cut();
+    if (this.#blocks.length > 0 || this.buffer.end > 0) await this.#cut();
     await this.#writing;
     return this.#parts;
   }
@@ -34,10 +46,15 @@ export class PartWriter {
 
   async #cut(): Promise<void> {
     await this.#writing;
-    const full = this.buffer;
-    this.buffer = new ByteWriter(full.end >= this.#partBytes ? full.bytes.length : undefined);
-    this.#writing = this.#store(full.written).then((part) => this.#parts.push(part));
+    this.#packBuffer();
+    this.#writing = this.#archive.write(this.#nextName(), this.#blocks).then((part) => this.#parts.push(part));
+    this.#blocks = [];
     // The next cut reports a failure. Until then it must not count as unhandled.
     void this.settle();
+  }
+
+  #packBuffer(): void {
+    this.#blocks.push(...packBlocks(this.buffer.written));
+    this.buffer.end = 0;
   }
 }

@@ -40,6 +40,12 @@ export async function prune(archive: Archive, { keep, isDryRun, nowMs }: PruneOp
       `the backup ${running.id} is running, or broke off less than ${ABANDONED_MS / 60_000} minutes ago: try again later`,
     );
   }
+  // A listing is not atomic. It can miss both the manifest and the file `running` of a backup that is just finishing.
+  if (namesIn(await archive.folders()) !== namesIn(folders)) {
+    throw new BackupError(
+      `the files in ${archive.target.location} are changing, so nothing was deleted: try again later`,
+    );
+  }
   const kept = keptOf(folders, keep);
   const needed = await neededFiles(archive, folders, kept);
   const unneeded = folders.flatMap(({ files }) => files).filter(({ name }) => !needed.has(name));
@@ -50,6 +56,13 @@ export async function prune(archive: Archive, { keep, isDryRun, nowMs }: PruneOp
   }
   const deleted = folders.filter(({ id, state }) => state !== 'no-manifest' && !kept.includes(id)).map(({ id }) => id);
   return { kept, deleted, freedBytes: totalOf(unneeded, ({ sizeBytes }) => sizeBytes) };
+}
+
+function namesIn(folders: readonly Folder[]): string {
+  return folders
+    .flatMap(({ files }) => files.map(({ name }) => name))
+    .sort()
+    .join();
 }
 
 /** If the newest finished backup has lost its manifest, it counts as kept, so that the loss is reported. */

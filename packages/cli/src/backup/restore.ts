@@ -10,6 +10,7 @@ import { inParallel } from './in-parallel.ts';
 import { type Manifest, type StoredShare, totalOf } from './manifest.ts';
 import { type NodeLink, withRetries } from './node-link.ts';
 import { ShareRestore } from './share-restore.ts';
+import { successorId } from './store-id.ts';
 
 const SHARES_AT_ONCE = 8;
 /** Followers count their keys a moment after a flush, so a target with keys is checked again after this pause. */
@@ -82,6 +83,7 @@ export class Restoration {
     const kept: RestoreReport['kept'] = { layouts, libraries: [], users: [] };
     try {
       await inParallel(this.shares, SHARES_AT_ONCE, (share) => new ShareRestore(job, share).run(plan));
+      await this.#markAsSuccessor(plan);
       if (chosen === undefined) {
         kept.libraries = await withRetries(() => restoreLibraries(link, libraries, existing === 'replace'));
         kept.users = await withRetries(() => restoreUsers(link, users));
@@ -92,6 +94,14 @@ export class Restoration {
       throw new BackupError(`${error.message}\nThe restore is incomplete. To continue it, repeat it with ${again}`);
     }
     return { id, keys: totalOf(this.#databases, ({ keys }) => keys), kept };
+  }
+
+  /** Lets a target that now has all keys of the backup add backups to the same location. */
+  async #markAsSuccessor(plan: Plan): Promise<void> {
+    const isPartial = this.#manifest.databases.some((one) => one.keys > 0 && !this.#databases.includes(one));
+    if (isPartial || plan.storeIds.length > 0) return;
+    const newest = (await this.#archive.newestIntact(() => {})) ?? this.#manifest;
+    await this.#link.tellAll(plan, ['TORC.BACKUP', 'MARK', String(successorId(newest))]);
   }
 
   #occupied({ databases }: Plan): number[] {

@@ -68,7 +68,8 @@ export class S3Target implements Target {
     return body === null ? undefined : new Uint8Array(body);
   }
 
-  put(name: string, bytes: Uint8Array): Promise<void> {
+  put(name: string, chunks: readonly Uint8Array[]): Promise<void> {
+    const bytes = Buffer.concat(chunks);
     return this.#attempt('write', name, async (key) => {
       await (await this.#client.putObject(key, bytes)).arrayBuffer();
     });

@@ -1,32 +1,35 @@
 /** Copies one share from one snapshot into a backup: whole, or as a layer on top of the previous backup's. */
 import { ByteReader } from '@torc/base/byte-reader';
-import { type Digest, POSITIONS, readDigestLists } from '@torc/server/backup/digest-list';
-import { readEntry } from '@torc/server/backup/entry';
 import type { PlannedShare } from '@torc/server/admin/backup-plan';
+import type { BatchSummary } from '@torc/server/backup/batch';
+import { type Block, unpackBlocks } from '@torc/server/backup/block';
+import { readDigestLists } from '@torc/server/backup/digest-list';
+import { readEntry } from '@torc/server/backup/entry';
 import { shareName } from '@torc/server/backup/share';
 import type { Archive } from './archive.ts';
-import { BackupError } from './backup-error.ts';
+import { ShareChanged } from './backup-error.ts';
+import type { BackupFolder } from './backup-folder.ts';
 import { BaseIndex, NOT_FOUND } from './base-index.ts';
 import { ADD, KEEP, SKIP, writeEdit } from './layer.ts';
-import type { Part, StoredShare } from './manifest.ts';
+import type { StoredShare } from './manifest.ts';
 import type { NodeLink } from './node-link.ts';
 import { PartWriter } from './part-writer.ts';
 
-const DATA_PART_BYTES: number = 3 * 1024 * 1024;
+const DATA_PART_BYTES: number = 4 * 1024 * 1024;
 const INDEX_PART_BYTES: number = 1024 * 1024;
-
-const PARTITIONS_CHANGED = "the ring's partitions changed during the backup: run it again";
 
 export interface CopyPorts {
   readonly link: NodeLink;
   readonly archive: Archive;
-  /** Writes a new part of the backup. */
-  store(kind: 'data' | 'index', raw: Uint8Array): Promise<Part>;
+  readonly folder: BackupFolder;
 }
 
+/** The arguments that name a batch of a snapshot. */
+type BatchName = readonly (string | Uint8Array)[];
+
 export class ShareCopy {
-  dataBytes = 0;
-  readonly keys: Record<string, number> = {};
+  /** The size of the entries so far, and the number of keys in each database. */
+  readonly progress: { dataBytes: number; readonly keys: Record<string, number> } = { dataBytes: 0, keys: {} };
   readonly #link: NodeLink;
   readonly #share: PlannedShare;
   readonly #base: StoredShare | undefined;
@@ -38,13 +41,13 @@ export class ShareCopy {
   /** The number of the base's entries that the edits so far have kept or skipped. */
   #passedCount = 0;
 
-  constructor(ports: CopyPorts, share: PlannedShare, base: StoredShare | undefined) {
-    this.#link = ports.link;
+  constructor({ link, archive, folder }: CopyPorts, share: PlannedShare, base: StoredShare | undefined) {
+    this.#link = link;
     this.#share = share;
     this.#base = base;
-    this.#baseIndex = base && new BaseIndex(ports.archive, base.index);
-    this.#data = new PartWriter((raw) => ports.store('data', raw), DATA_PART_BYTES);
-    this.#index = new PartWriter((raw) => ports.store('index', raw), INDEX_PART_BYTES);
+    this.#baseIndex = base && new BaseIndex(archive, base.index);
+    this.#data = new PartWriter(archive, () => folder.nextPartName('data'), DATA_PART_BYTES);
+    this.#index = new PartWriter(archive, () => folder.nextPartName('index'), INDEX_PART_BYTES);
   }
 
   /** Resolves to `undefined` if the share has no keys. After a failure, a new object must start from the beginning. */
@@ -53,38 +56,58 @@ export class ShareCopy {
     const place = [String(share.databases[0]), String(share.first)];
     const [snapshot, name] = (await this.#link.ask(['TORC.BACKUP', 'OPEN', ...place])) as [Uint8Array, Uint8Array];
     try {
-      if (Buffer.from(name).toString() !== shareName(share)) throw new BackupError(PARTITIONS_CHANGED);
+      if (Buffer.from(name).toString() !== shareName(share)) {
+        throw new ShareChanged("the members disagree about the ring's partitions: run the backup again");
+      }
       let batch = 0;
       while (await this.#copyBatch([...place, snapshot, String(batch)])) batch += 1;
     } finally {
-      // A snapshot that cannot be closed expires.
-      const closed = this.#link.ask(['TORC.BACKUP', 'CLOSE', ...place, snapshot]);
-      await Promise.allSettled([closed, this.#data.settle(), this.#index.settle()]);
+      const closed = this.#link.free(share, ['TORC.BACKUP', 'CLOSE', ...place, snapshot]);
+      await Promise.all([closed, this.#data.settle(), this.#index.settle()]);
     }
     return this.#finish();
   }
 
   /** Returns whether another batch follows. */
-  async #copyBatch(batch: readonly (string | Uint8Array)[]): Promise<boolean> {
-    const read = (word: string, ...more: Uint8Array[]): Promise<unknown> =>
-      this.#link.read(this.#share, ['TORC.BACKUP', word, ...batch, ...more]);
-    const [list, sizeBytes, isLast] = (await read('DIGESTS')) as [Uint8Array, number, number];
-    const digests = readDigestLists(list);
-    const numbers = (await this.#baseIndex?.find(digests)) ?? digests.map(() => NOT_FOUND);
-    const addedCount = numbers.filter((number) => number === NOT_FOUND).length;
-    if (addedCount === 0) this.#writeEdits(numbers, new Uint8Array(0));
-    else if (addedCount < numbers.length)
-      this.#writeEdits(numbers, (await read('ENTRIES', maskOf(numbers))) as Uint8Array);
-    else {
-      const entries = (await read('ENTRIES')) as Uint8Array;
-      writeEdit(this.#data.buffer, ADD, addedCount);
-      this.#data.buffer.raw(entries);
-    }
-    if (digests.length > 0) this.#index.buffer.raw(list);
-    this.#count(digests, sizeBytes);
+  async #copyBatch(batch: BatchName): Promise<boolean> {
+    const base = this.#baseIndex;
+    const summary = await (base === undefined ? this.#copyAll(batch) : this.#copyChanges(batch, base));
+    const [digests, entryCount, sizeBytes, isLast, keys] = summary;
+    if (entryCount > 0) this.#index.buffer.raw(digests);
+    this.#entryCount += entryCount;
+    this.progress.dataBytes += sizeBytes;
+    for (const [db, count] of keys) this.progress.keys[db] = (this.progress.keys[db] ?? 0) + count;
     await this.#data.mayCut();
     await this.#index.mayCut();
     return isLast === 0;
+  }
+
+  async #copyAll(batch: BatchName): Promise<BatchSummary> {
+    const [summary, blocks] = await Promise.all([this.#summaryOf(batch), this.#entriesOf(batch)]);
+    this.#addAll(summary, blocks);
+    return summary;
+  }
+
+  async #copyChanges(batch: BatchName, base: BaseIndex): Promise<BatchSummary> {
+    const summary = await this.#summaryOf(batch);
+    const numbers = await base.find(readDigestLists(summary[0]));
+    if (!numbers.includes(NOT_FOUND)) this.#writeEdits(numbers, new Uint8Array(0));
+    else if (numbers.every((number) => number === NOT_FOUND)) this.#addAll(summary, await this.#entriesOf(batch));
+    else this.#writeEdits(numbers, unpackBlocks(await this.#entriesOf([...batch, maskOf(numbers)])));
+    return summary;
+  }
+
+  async #summaryOf(batch: BatchName): Promise<BatchSummary> {
+    return (await this.#link.read(this.#share, ['TORC.BACKUP', 'DIGESTS', ...batch])) as BatchSummary;
+  }
+
+  async #entriesOf(batch: BatchName): Promise<Block[]> {
+    return (await this.#link.read(this.#share, ['TORC.BACKUP', 'ENTRIES', ...batch])) as Block[];
+  }
+
+  #addAll([, entryCount]: BatchSummary, blocks: readonly Block[]): void {
+    writeEdit(this.#data.buffer, ADD, entryCount);
+    this.#data.addBlocks(blocks);
   }
 
   /** `added` has the entries that were not found in the base. */
@@ -113,15 +136,6 @@ export class ShareCopy {
     reader.finish();
   }
 
-  #count(digests: readonly Digest[], sizeBytes: number): void {
-    this.#entryCount += digests.length;
-    this.dataBytes += sizeBytes;
-    for (const { place, endsKey } of digests) {
-      const db = Math.floor(place / POSITIONS);
-      if (endsKey) this.keys[db] = (this.keys[db] ?? 0) + 1;
-    }
-  }
-
   async #finish(): Promise<StoredShare | undefined> {
     const [base, entryCount] = [this.#base, this.#entryCount];
     if (entryCount === 0) return undefined;
@@ -129,7 +143,7 @@ export class ShareCopy {
     const layers = [...(base !== undefined && this.#keptCount > 0 ? base.layers : []), await this.#data.finish()];
     const index = await this.#index.finish();
     const { databases, first, last } = this.#share;
-    return { databases, first, last, layers, index, entryCount, dataBytes: this.dataBytes, keys: this.keys };
+    return { databases, first, last, layers, index, entryCount, ...this.progress };
   }
 }
 

@@ -14,8 +14,8 @@ export interface Target {
   list(folders: RegExp): Promise<StoredFile[]>;
   /** Resolves to `undefined` if there is no such file. */
   get(name: string): Promise<Uint8Array | undefined>;
-  /** Creates or replaces a file atomically, and resolves when it is durable. */
-  put(name: string, bytes: Uint8Array): Promise<void>;
+  /** Creates or replaces a file atomically, and resolves when it is durable. After a failure it may exist. */
+  put(name: string, chunks: readonly Uint8Array[]): Promise<void>;
   /** Deletes a file if it exists. A later change never becomes durable before this one. */
   delete(name: string): Promise<void>;
 }

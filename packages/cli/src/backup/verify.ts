@@ -2,6 +2,7 @@
  * `torc backup verify`: reads a backup as a restore would. Besides the checksums of the files, it compares every entry
  * that results from the layers with the digest that the node computed from its snapshot.
  */
+import { wordsOf } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { PAGE } from '@torc/base/record/value-type';
 import { contentHash, type Digest, keyHash, readDigestLists } from '@torc/server/backup/digest-list';
@@ -48,7 +49,8 @@ async function compareWithIndex(parts: PartSource, share: StoredShare, onRead: (
       if (entries.length === 0) throw mismatch();
       for (const { kind, key, bytes } of entries) {
         if (kind !== PAGE) ownerHash = keyHash(key, 0, key.length);
-        if (contentHash(bytes, 0, bytes.length, ownerHash) !== (digests[at] as Digest).content) throw mismatch();
+        if (contentHash(wordsOf(bytes), 0, bytes.length, ownerHash) !== (digests[at] as Digest).content)
+          throw mismatch();
         onRead(bytes.length);
         at += 1;
       }

@@ -24,6 +24,8 @@ import { showProgress } from '../work-progress.ts';
 
 interface BackupFlags extends NodeFlags {
   readonly full: boolean;
+  readonly verify: boolean;
+  readonly takeOver: boolean;
   readonly id?: string;
   readonly databases?: string;
   readonly resume: boolean;
@@ -37,11 +39,15 @@ type Action = (archive: Archive, flags: BackupFlags, link: NodeLink) => Promise<
 
 const ACTIONS = { create, list, verify, restore, prune: pruneOld } as const satisfies Record<string, Action>;
 
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+
 /** The options that belong to some actions only. */
 function actionOptions(): (readonly [Option, readonly string[]])[] {
   const flag = (name: string, about: string): Option => new Option(name, about).default(false);
   return [
     [flag('--full', 'copy everything, instead of the changes since the newest backup'), ['create']],
+    [flag('--verify', 'read the backup back before it counts, and copy damaged parts again'), ['create']],
+    [flag('--take-over', 'accept a location whose newest backup is of another store'), ['create']],
     [new Option('--id <id>', 'the backup to use; defaults to the newest'), ['verify', 'restore']],
     [
       new Option('--databases <list>', 'only these, such as 0 or 1,4-6, without users and functions').argParser(
@@ -115,7 +121,9 @@ async function targetAt(location: string): Promise<Target> {
 async function create(archive: Archive, flags: BackupFlags, link: NodeLink): Promise<number> {
   const line = showProgress('backing up', () => creation.progress);
   const note = (text: string): void => line.note(`torc: ${printable(text)}`);
-  const creation: BackupCreation = new BackupCreation(link, archive, { isFull: flags.full, note });
+  const options = { isFull: flags.full, verifies: flags.verify, takesOver: flags.takeOver, note };
+  const creation: BackupCreation = new BackupCreation(link, archive, options);
+  cancelOnSignal(link);
   const summary = summaryOf(await creation.run().finally(() => line.end()));
   const { id, keys, dataBytes, addedBytes, hints } = summary;
   const text = `created the backup ${id}: ${countText(keys, 'key')}, ${sizeText(dataBytes)} of data, ${sizeText(addedBytes)} added`;
@@ -157,6 +165,7 @@ async function restore(archive: Archive, flags: BackupFlags, link: NodeLink): Pr
     const advice = `The backup ${manifest.id} is damaged, so nothing was restored. Choose another with --id`;
     throw new BackupError([...problems, advice].join('\n'));
   }
+  cancelOnSignal(link);
   const report = await withProgress('restoring', shares, (add) => restoration.write(add));
   const kept = Object.entries(report.kept).filter(([, names]) => names.length > 0);
   const notes = kept.map(([what, names]) => `kept the target's own ${what}: ${names.join(', ')}`);
@@ -173,6 +182,19 @@ async function pruneOld(archive: Archive, flags: BackupFlags): Promise<number> {
   const total = `${verb} ${sizeText(report.freedBytes)}, keeping ${countText(report.kept.length, 'backup')}`;
   print(flags, report, [...report.deleted.map((id) => `${verb} ${id}`), total].join('\n'));
   return 0;
+}
+
+/**
+ * Lets the action clean up and report, and then ends the process by the same signal, so that a calling script also
+ * stops. A second signal ends it at once.
+ */
+function cancelOnSignal(link: NodeLink): void {
+  const cancel = (signal: NodeJS.Signals): void => {
+    for (const one of SIGNALS) process.off(one, cancel);
+    process.once('exit', () => process.kill(process.pid, signal));
+    link.cancel();
+  };
+  for (const signal of SIGNALS) process.on(signal, cancel);
 }
 
 function withProgress<T>(

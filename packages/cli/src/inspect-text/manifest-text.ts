@@ -6,8 +6,9 @@ import {
   STATE_BOOT,
   STATE_HEARD_STAMP,
   STATE_KEPT_LOG,
-  STATE_STAMP_CEILING,
   STATE_LAST_BACKUP_MS,
+  STATE_STAMP_CEILING,
+  STATE_STORE_ID,
   STATE_STRAY_KEYS,
   STATE_WALL_MS,
 } from '@torc/storage/state-names';
@@ -23,6 +24,7 @@ const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
   [STATE_KEPT_LOG, 'log kept from segment'],
   [STATE_STRAY_KEYS, 'may have keys of an earlier layout'],
   [STATE_LAST_BACKUP_MS, 'last backup (ms)'],
+  [STATE_STORE_ID, 'store id for backups'],
 ]);
 
 export function manifestText(report: ManifestReport): string {

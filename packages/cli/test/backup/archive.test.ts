@@ -4,10 +4,12 @@ import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Archive, newId } from '../../src/backup/archive.ts';
 import { BackupError } from '../../src/backup/backup-error.ts';
+import { BackupFolder } from '../../src/backup/backup-folder.ts';
 import { DirectoryTarget } from '../../src/backup/directory-target.ts';
 import { manifestBytes, parseManifest, partsOf, sha256Of } from '../../src/backup/manifest.ts';
 import { prune } from '../../src/backup/prune.ts';
 import { listBackups } from '../../src/backup/summary.ts';
+import type { StoredFile } from '../../src/backup/target.ts';
 import { findDamage } from '../../src/backup/verify.ts';
 import { MemoryTarget } from './memory-target.ts';
 
@@ -53,7 +55,7 @@ describe('verifying', () => {
         const flipped = offsets.map((at) => bytes.map((byte, index) => (index === at ? byte ^ 1 : byte)));
         for (const damaged of [...cut, ...flipped, undefined]) {
           const { archive, target } = copy();
-          await (damaged === undefined ? target.delete(name) : target.put(name, damaged));
+          await (damaged === undefined ? target.delete(name) : target.put(name, [damaged]));
           assert.match(await problemsOf(archive, given), new RegExp(`^memory/${name} is (damaged|missing)`));
         }
       }
@@ -70,7 +72,7 @@ describe('verifying', () => {
   test('never takes a backup that broke off for whole', async () => {
     const { archive, target } = copy();
     await target.delete(`${incremental}/manifest`);
-    await target.put(`${incremental}/running`, new Uint8Array(0));
+    await target.put(`${incremental}/running`, []);
     assert.equal((await archive.choose(undefined)).id, full);
     assert.match(await problemsOf(archive, incremental), /is unfinished/);
     assert.deepEqual(
@@ -88,10 +90,40 @@ describe('verifying', () => {
   });
 });
 
+describe('finishing', () => {
+  test('a backup whose manifest may not be durable is removed', async () => {
+    const target = new (class extends MemoryTarget {
+      override async put(name: string, chunks: readonly Uint8Array[]): Promise<void> {
+        await super.put(name, chunks);
+        if (name.endsWith('/manifest')) throw new BackupError('the sync failed');
+      }
+    })(files);
+    const archive = new Archive(target);
+    const folder = new BackupFolder(archive, newId(await archive.folders(), 0), assert.fail);
+    const filling = folder.fill(async () => {
+      await archive.write(folder.nextPartName('data'), []);
+      return { ...(await archive.manifest(full)), id: folder.id };
+    });
+    await assert.rejects(filling, /the sync failed/);
+    assert.deepEqual(target.files, files);
+  });
+
+  test('a backup that has lost a file of its base gets no manifest', async () => {
+    const { archive, target } = copy();
+    const folder = new BackupFolder(archive, newId(await archive.folders(), 0), assert.fail);
+    const filling = folder.fill(async () => {
+      await target.delete(`${full}/000001.data`);
+      return { ...(await archive.manifest(incremental)), id: folder.id };
+    });
+    await assert.rejects(filling, /000001.data was deleted during the backup/);
+    assert.equal(target.files.size, 5);
+  });
+});
+
 describe('pruning', () => {
   test("keeps the files that a later backup needs, and other people's files", async () => {
     const { archive, target } = copy();
-    await target.put(`${full}/notes.txt`, new Uint8Array(1));
+    await target.put(`${full}/notes.txt`, []);
     const dryRun = await prune(archive, { ...KEEP_ONE, isDryRun: true });
     assert.equal(target.files.size, 7);
     assert.deepEqual(await prune(archive, KEEP_ONE), dryRun);
@@ -107,10 +139,22 @@ describe('pruning', () => {
     const { archive, target } = copy();
     const id = newId(await archive.folders(), 0);
     assert.ok(id > incremental, 'an id ascends even if the clock is behind');
-    await target.put(`${id}/running`, new Uint8Array(0));
+    await target.put(`${id}/running`, []);
     await assert.rejects(prune(archive, { ...KEEP_ONE, nowMs: 1000 }), /is running/);
     assert.equal(target.files.size, 7);
     assert.deepEqual((await prune(archive, KEEP_ONE)).deleted, [full, id]);
+  });
+
+  test('deletes nothing if the listing misses the manifest of a backup that is just finishing', async () => {
+    let listings = 0;
+    const target = new (class extends MemoryTarget {
+      override async list(folders: RegExp): Promise<StoredFile[]> {
+        listings += 1;
+        return (await super.list(folders)).filter(({ name }) => listings > 1 || name !== `${full}/manifest`);
+      }
+    })(files);
+    await assert.rejects(prune(new Archive(target), { ...KEEP_ONE, keep: 2 }), /are changing/);
+    assert.equal(target.files.size, 6);
   });
 
   test('deletes nothing if a kept backup lacks a file', async () => {

@@ -1,7 +1,8 @@
 /** Checks that an incremental backup finds exactly the unchanged entries. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Digest, digestList } from '@torc/server/backup/digest-list';
+import { packBlocks } from '@torc/server/backup/block';
+import { type Digest, DigestWriter } from '@torc/server/backup/digest-list';
 import { Archive } from '../../src/backup/archive.ts';
 import { BaseIndex, NOT_FOUND } from '../../src/backup/base-index.ts';
 import { MemoryTarget } from './memory-target.ts';
@@ -15,12 +16,14 @@ for (const [name, perPlace] of [
 ] as const) {
   test(`finds unchanged ${name} among changed, inserted and deleted ones`, async () => {
     const old = Array.from({ length: COUNT }, (_, at): Digest => {
-      return { place: Math.floor(at / perPlace), endsKey: true, content: at, version: 7 };
+      return { place: Math.floor(at / perPlace), content: at, version: 7 };
     });
     const archive = new Archive(new MemoryTarget());
     const parts = [];
     for (let at = 0; at < COUNT; at += PART_DIGESTS) {
-      parts.push(await archive.write(`index/${at}`, digestList(old.slice(at, at + PART_DIGESTS))));
+      const writer = new DigestWriter();
+      for (const { place, content, version } of old.slice(at, at + PART_DIGESTS)) writer.add(place, content, version);
+      parts.push(await archive.write(`index/${at}`, packBlocks(writer.list())));
     }
     const current = old.flatMap((digest, at): [Digest, number][] => {
       if (at % 11 === 0 || (at > 70_000 && at < 120_000)) return [];

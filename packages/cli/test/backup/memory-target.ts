@@ -18,8 +18,8 @@ export class MemoryTarget implements Target {
     return this.files.get(name);
   }
 
-  async put(name: string, bytes: Uint8Array): Promise<void> {
-    this.files.set(name, bytes);
+  async put(name: string, chunks: readonly Uint8Array[]): Promise<void> {
+    this.files.set(name, Buffer.concat(chunks));
   }
 
   async delete(name: string): Promise<void> {

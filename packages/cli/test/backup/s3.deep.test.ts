@@ -8,7 +8,9 @@ import { test } from 'node:test';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { Place } from '@torc/testkit/processes/running-torc';
 import { until } from '@torc/testkit/until';
-import { assertSame, contentsOf, everyType, send } from './contents.ts';
+import { inParallel } from '../../src/backup/in-parallel.ts';
+import { S3Target } from '../../src/backup/s3-target.ts';
+import { assertSame, contentsOf, everyType, send, times } from './contents.ts';
 
 const minio = process.env['TORC_MINIO'];
 
@@ -66,6 +68,10 @@ test('stores backups in S3', { skip: minio === undefined && 'needs minio: set TO
   assert.match(await torc(`prune ${location} --keep 1`, 1, 0, s3), /^deleted \S+Z-\S+\n.*keeping 1 backup/);
   await torc(`restore ${location}`, target, 0, s3);
   assertSame(await contentsOf(target), await contentsOf(source));
+  // A listing has at most 1,000 objects per page.
+  const many = new S3Target('s3://bucket/many', s3);
+  await inParallel(times(1100, String), 8, (name) => many.put(`folder/${name}`, [Buffer.from(name)]));
+  assert.equal((await many.list(/./)).length, 1100);
   assert.match(await torc('list s3://absent', 1, 1, s3), /bucket of s3:\/\/absent does not exist/);
   assert.match(await torc(`list ${location}`, 1, 1, { ...s3, AWS_SECRET_ACCESS_KEY: 'wrong' }), /check the AWS_\* var/);
 });

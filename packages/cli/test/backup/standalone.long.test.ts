@@ -1,6 +1,7 @@
 /** Runs `torc backup` against standalone nodes. */
 import assert from 'node:assert/strict';
-import { appendFileSync, cpSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { appendFileSync, cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -34,7 +35,8 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
   before(async () => {
     [metricsPort = 0] = await freePorts(1);
     [source, target] = [await place.node('--metrics-port', String(metricsPort)), await place.node()];
-    const bulk = times(2000, (index) => ['SET', `bulk:${index}`, String(index).padEnd(2000, 'x')]);
+    const noise = (seed: number): Buffer => createHash('shake256', { outputLength: 2000 }).update(`${seed}`).digest();
+    const bulk = times(2000, (index) => ['SET', `bulk:${index}`, noise(index)]);
     const huge = ['RPUSH', 'huge', ...times(4000, (index) => String(index).padEnd(400, '-'))];
     await send(source, ...everyType(400), ...bulk, huge, ['SELECT', '1'], ...everyType(8));
     await send(
@@ -107,6 +109,31 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     assert.equal((await contentsOf(target)).size, 0);
     assert.match(await torc('create damaged', source), /lacks files/);
     await torc('verify damaged', 1);
+  });
+
+  test('--verify copies the keys of a flipped file again', async () => {
+    cpSync(join(place.folder, 'store'), join(place.folder, 'flipped'), { recursive: true });
+    const folder = join(place.folder, 'flipped', first.id);
+    const file = join(folder, readdirSync(folder).find((name) => name.endsWith('.data')) ?? '');
+    writeFileSync(
+      file,
+      readFileSync(file).map((byte, at) => (at === 100 ? byte ^ 1 : byte)),
+    );
+    assert.match(await torc('create flipped --verify', source), /checksum does not match: copying its keys again/);
+    await torc('verify flipped', 1);
+  });
+
+  test('a location accepts only its own store, or one that was restored from it', async () => {
+    cpSync(join(place.folder, 'store'), join(place.folder, 'owned'), { recursive: true });
+    const before = readdirSync(join(place.folder, 'owned'));
+    const successor = await place.node();
+    assert.match(await torc('create owned', successor, 1), /is of another store\n.*restore it first/);
+    assert.deepEqual(readdirSync(join(place.folder, 'owned')), before);
+    await torc('restore owned', successor);
+    await torc('create owned', successor);
+    await torc('create owned', source, 1);
+    await torc('create owned --take-over', source);
+    await torc('create owned', successor, 1);
   });
 
   test('restores the backup of format 1', async () => {

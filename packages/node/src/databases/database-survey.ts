@@ -2,6 +2,7 @@
 import type { Disk } from '@torc/base/ports/disk';
 import { DATABASES } from '@torc/base/ports/transport';
 import { pageBucketOf } from '@torc/storage/key';
+import { STATE_STORE_ID } from '@torc/storage/state-names';
 import type { Databases } from '@torc/wire/peer/database-messages';
 import type { Collector } from '../collector/collector.ts';
 import { freeBytesOf } from '../free-bytes.ts';
@@ -19,7 +20,7 @@ export interface DatabaseSurveyParts extends Needs<'clock' | 'engine' | 'peers' 
   readonly leaders: Pick<LeaderRing, 'hasStagedCopy' | 'hintCount' | 'partitions' | 'trusted'>;
 }
 
-export type DatabaseReport = Pick<Databases, 'epoch' | 'hasStagedCopy' | 'hints' | 'stored'>;
+export type DatabaseReport = Pick<Databases, 'epoch' | 'hasStagedCopy' | 'hints' | 'stored' | 'storeId'>;
 
 /** The reason why a member sent no report. With `too-old`, it runs a release without unsharded databases. */
 export type NoReport = 'unreachable' | 'not-ready' | 'too-old';
@@ -63,6 +64,7 @@ export class DatabaseSurvey {
     // A layout change waits for these pages to be freed, and the collector may have forgotten their ids.
     const emptied = stored.filter(({ keys, pages }) => keys === 0 && pages > 0);
     if (collector.isIdle) collector.sweepSoon(emptied.map(({ db }) => bucketRange(pageBucketOf(db))));
-    return { kind: 'databases', epoch, hints: leaders.hintCount, hasStagedCopy: leaders.hasStagedCopy, stored };
+    const { hintCount: hints, hasStagedCopy } = leaders;
+    return { kind: 'databases', epoch, hints, hasStagedCopy, storeId: engine.state(STATE_STORE_ID), stored };
   }
 }

@@ -2,8 +2,9 @@
 import type { ConflictRule } from '@torc/base/record/fate';
 import { type DatabaseStatus, type Layout, standaloneDatabases } from '@torc/node/admin/database-api';
 import type { TorcNode } from '@torc/node/node';
-import type { RingHost } from './ring-host.ts';
+import { STATE_STORE_ID } from '@torc/storage/state-names';
 import { type Share, shareOf } from '../backup/share.ts';
+import type { RingHost } from './ring-host.ts';
 
 export interface PlannedDatabase {
   readonly db: number;
@@ -15,14 +16,23 @@ export interface PlannedDatabase {
   readonly keys: number;
 }
 
+export interface ClientAddress {
+  readonly host: string;
+  readonly port: number;
+}
+
 export interface PlannedShare extends Share {
   /** The client address of the partition's leader, if it is known and is another node. */
-  readonly leader?: { readonly host: string; readonly port: number };
+  readonly leader?: ClientAddress | undefined;
 }
 
 export interface Plan {
   /** Null on a standalone node. */
   readonly clusterId: string | null;
+  /** The distinct ids that TORC.BACKUP MARK has given to the members that answered. */
+  readonly storeIds: readonly number[];
+  /** The other members that answered. */
+  readonly others: readonly ClientAddress[];
   readonly databases: readonly PlannedDatabase[];
   readonly shares: readonly PlannedShare[];
   /** The number of undelivered hints, by the name of each member that has any. */
@@ -33,31 +43,33 @@ export interface Plan {
 
 export function standalonePlan(node: TorcNode): Plan {
   const databases = standaloneDatabases(node).map((status) => ({ ...plannedDatabase(node, status), layout: null }));
-  return { clusterId: null, databases, shares: [shareOf(node, 0)], hints: {}, unreachable: [] };
+  const storeIds = [node.engine.state(STATE_STORE_ID)].filter((id) => id !== 0);
+  return { clusterId: null, storeIds, others: [], databases, shares: [shareOf(node, 0)], hints: {}, unreachable: [] };
 }
 
 export async function ringPlan(node: TorcNode, host: RingHost, isTls: boolean): Promise<Plan> {
   const { ring } = host;
   const member = node.member as NonNullable<TorcNode['member']>;
   const [statuses, reports] = await Promise.all([ring.databases.list(), member.databases.collect()]);
-  const hints: Record<string, number> = {};
-  const unreachable: string[] = [];
-  for (const [actor, report] of reports) {
-    if (typeof report === 'string') unreachable.push(ring.nameOf(actor));
-    else if (report.hints > 0) hints[ring.nameOf(actor)] = report.hints;
-  }
-  const shares = [...member.leaders.partitions.all()].map(({ partition }): PlannedShare => {
-    const actor = member.router.routes.to(partition) ?? ring.actor;
+  const addressOf = (actor: number): ClientAddress | undefined => {
     const place = actor === ring.actor ? undefined : host.placeOf(ring.nameOf(actor));
     const port = isTls ? place?.tlsPort : place?.respPort;
-    return { ...shareOf(node, partition), ...(place && port !== undefined && { leader: { host: place.host, port } }) };
+    return place && port !== undefined ? { host: place.host, port } : undefined;
+  };
+  const answers = [...reports].flatMap(([actor, report]) => (typeof report === 'string' ? [] : [{ ...report, actor }]));
+  const hinting = answers.filter(({ hints }) => hints > 0);
+  const silent = [...reports].filter(([, report]) => typeof report === 'string');
+  const shares = [...member.leaders.partitions.all()].map(({ partition }): PlannedShare => {
+    return { ...shareOf(node, partition), leader: addressOf(member.router.routes.to(partition) ?? ring.actor) };
   });
   return {
     clusterId: ring.clusterId,
+    storeIds: [...new Set(answers.map(({ storeId }) => storeId))].filter((id) => id !== 0),
+    others: answers.flatMap(({ actor }) => addressOf(actor) ?? []),
     databases: statuses.map((status) => plannedDatabase(node, status)),
     shares: shares.filter(({ databases }) => databases.length > 0),
-    hints,
-    unreachable,
+    hints: Object.fromEntries(hinting.map(({ actor, hints }) => [ring.nameOf(actor), hints])),
+    unreachable: silent.map(([actor]) => ring.nameOf(actor)),
   };
 }
 

@@ -1,19 +1,19 @@
 /**
  * The digests of consecutive entries, by which an incremental backup recognizes those that it already has. A list is
  *
- *     varint count | each: varint 2 × (place − previous place) + 1 if the entry ends a key | u32 content | u32 version
+ *     varint count | each: varint place − previous place | u32 content | u32 version
  *
  * A *place* is database × 2^32 + ring position. Entries ascend by place, so two backups are compared in one pass.
  */
-import { ByteReader } from '@torc/base/byte-reader';
+import { ByteReader, VARINT_BYTES } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { hash32 } from '@torc/base/hash';
+import { xxh32OfWords } from '@torc/base/xxh32';
 
 export const POSITIONS: number = 2 ** 32;
 
 export interface Digest {
   readonly place: number;
-  readonly endsKey: boolean;
   /** A hash of the entry. */
   readonly content: number;
   /** A hash of the identity of the write that stored it. */
@@ -25,21 +25,29 @@ export function keyHash(bytes: Uint8Array, start: number, end: number): number {
 }
 
 /** Hashes an encoded entry. `ownerHash` is the `keyHash` of its key, so equal pages of different keys differ. */
-export function contentHash(bytes: Uint8Array, start: number, end: number, ownerHash: number): number {
-  return hash32(bytes, start, end, ownerHash) >>> 0;
+export function contentHash(words: DataView, start: number, end: number, ownerHash: number): number {
+  return xxh32OfWords(words, start, end, ownerHash | 0);
 }
 
-export function digestList(digests: readonly Digest[]): Uint8Array {
-  const writer = new ByteWriter(16 + 10 * digests.length);
-  writer.varint(digests.length);
-  let previous = 0;
-  for (const { place, endsKey, content, version } of digests) {
-    writer.varint(2 * (place - previous) + Number(endsKey));
-    writer.u32(content);
-    writer.u32(version >>> 0);
-    previous = place;
+export class DigestWriter {
+  readonly #digests = new ByteWriter();
+  #count = 0;
+  #place = 0;
+
+  add(place: number, content: number, version: number): void {
+    this.#digests.varint(place - this.#place);
+    this.#digests.u32(content);
+    this.#digests.u32(version >>> 0);
+    this.#count += 1;
+    this.#place = place;
   }
-  return writer.written;
+
+  list(): Uint8Array {
+    const list = new ByteWriter(VARINT_BYTES + this.#digests.end);
+    list.varint(this.#count);
+    list.raw(this.#digests.written);
+    return list.written;
+  }
 }
 
 /** Decodes any number of consecutive lists. Throws a `CodecError`. */
@@ -49,9 +57,8 @@ export function readDigestLists(bytes: Uint8Array): Digest[] {
   while (!reader.isDone) {
     let place = 0;
     for (let left = reader.varint(); left > 0; left -= 1) {
-      const step = reader.varint();
-      place += Math.floor(step / 2);
-      digests.push({ place, endsKey: step % 2 === 1, content: reader.u32(), version: reader.u32() });
+      place += reader.varint();
+      digests.push({ place, content: reader.u32(), version: reader.u32() });
     }
   }
   return digests;

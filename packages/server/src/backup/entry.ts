@@ -38,13 +38,25 @@ export function endsKey(kind: number): boolean {
 }
 
 export function writeEntry(into: ByteWriter, { kind, db, number, key, value }: Entry): void {
+  writeEntryHeader(into, kind, db, number, key.length, value.length);
+  into.raw(key);
+  into.raw(value);
+}
+
+/** Writes an entry up to its key. */
+export function writeEntryHeader(
+  into: ByteWriter,
+  kind: number,
+  db: number,
+  number: number,
+  keyBytes: number,
+  valueBytes: number,
+): void {
   into.u8(kind);
   into.u8(db);
   into.varint(number);
-  into.varint(key.length);
-  into.varint(value.length);
-  into.raw(key);
-  into.raw(value);
+  into.varint(keyBytes);
+  into.varint(valueBytes);
 }
 
 /** The result refers to the reader's bytes. Throws a `CodecError`. */

@@ -2,16 +2,20 @@
  * The snapshots that backups are reading. A snapshot pins tables and memtables, and its client may be connected to
  * another member, so it is freed on request, or when it has been idle for too long.
  */
+import { BufferPool } from '@torc/base/buffer-pool';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { CommandAborted } from '@torc/commands/errors';
 import type { TorcNode } from '@torc/node/node';
 import type { Snapshot } from '@torc/storage/read/snapshot';
-import { type Batch, BatchReader } from './batch-reader.ts';
+import { type Batch, BATCH_BYTES } from './batch.ts';
+import { BatchReader } from './batch-reader.ts';
 import type { Share } from './share.ts';
 
 /** These limits are published in `docs/reference/limits.md`. */
 export const BACKUP_IDLE_MS = 60_000;
 export const MAX_SNAPSHOTS = 32;
+
+const SPARE_BATCHES = 8;
 
 /** The error with which a node asks a backup or a restore to repeat its current share. */
 export const TRY_AGAIN = 'TRYAGAIN';
@@ -20,6 +24,7 @@ export class OpenSnapshots {
   readonly #node: TorcNode;
   readonly #clock: Clock;
   readonly #open = new Map<string, OpenSnapshot>();
+  readonly #pool = new BufferPool(SPARE_BATCHES * BATCH_BYTES);
   #isStopped = false;
 
   constructor(node: TorcNode, clock: Clock) {
@@ -31,11 +36,15 @@ export class OpenSnapshots {
     return this.#open.size;
   }
 
+  has(id: string): boolean {
+    return this.#open.has(id);
+  }
+
   /** Takes a snapshot, which may include writes that are not committed yet. `id` must never be used again. */
   open(id: string, share: Share): void {
     if (this.#isStopped) throw new CommandAborted(`${TRY_AGAIN} the node is stopping`);
     if (this.#open.size >= MAX_SNAPSHOTS) throw new CommandAborted(`${TRY_AGAIN} too many backups are running`);
-    const snapshot = new OpenSnapshot(this.#node, share);
+    const snapshot = new OpenSnapshot(this.#node, share, this.#pool);
     this.#open.set(id, snapshot);
     this.#keep(id, snapshot);
   }
@@ -78,15 +87,16 @@ class OpenSnapshot {
   #current: Promise<Batch> | undefined;
   #next: Promise<Batch> | undefined;
 
-  constructor(node: TorcNode, share: Share) {
+  constructor(node: TorcNode, share: Share, pool: BufferPool) {
     this.#node = node;
     this.#snapshot = node.engine.snapshots.take();
-    this.#batches = new BatchReader(node, this.#snapshot).batches(share);
+    this.#batches = new BatchReader(node, this.#snapshot, pool).batches(share);
   }
 
   batch(number: number): Promise<Batch> | undefined {
     if (number === this.#number + 1) {
       this.#number = number;
+      release(this.#current);
       this.#current = this.#next ?? this.#read();
       this.#next = this.#read();
     }
@@ -96,6 +106,8 @@ class OpenSnapshot {
   /** The snapshot stays pinned until a read that is under way has ended. */
   close(): void {
     this.timer?.cancel();
+    release(this.#current);
+    release(this.#next);
     void this.#node.whileOpen(Promise.allSettled([this.#next]).then(() => this.#snapshot.close()));
   }
 
@@ -107,4 +119,9 @@ class OpenSnapshot {
     });
     return this.#node.whileOpen(read);
   }
+}
+
+/** A batch that could not be read has nothing to release, and its error goes to the request for it. */
+function release(batch: Promise<Batch> | undefined): void {
+  void Promise.allSettled([batch?.then((read) => read.release())]);
 }

@@ -25,5 +25,7 @@ export interface Databases extends Reply {
   readonly hints: number;
   /** Whether the sender has received part of a full copy of a partition, and has not applied it yet. */
   readonly hasStagedCopy: boolean;
+  /** The number by which backups recognize the sender's store, or 0: u53. */
+  readonly storeId: number;
   readonly stored: readonly StoredDatabase[];
 }

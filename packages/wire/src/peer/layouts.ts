@@ -181,5 +181,5 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   'take-stock': [72, struct({ ...request, partitions: list(u32, 'replicas') })],
   stock: [73, struct({ ...reply, storedBytes: u53, freeBytes: u53, drainedFor: u32, reached })],
   'ask-databases': [74, struct(request)],
-  databases: [75, struct({ ...reply, epoch: u53, hints: u53, hasStagedCopy: flag, stored })],
+  databases: [75, struct({ ...reply, epoch: u53, hints: u53, hasStagedCopy: flag, storeId: u53, stored })],
 };

@@ -144,6 +144,7 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     epoch: u53,
     hints: u53,
     hasStagedCopy: fc.boolean(),
+    storeId: u53,
     stored: few(fields({ db: u16, keys: u53, pages: u53, bytes: u53 })),
   }),
   wait: fields({

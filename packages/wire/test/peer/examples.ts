@@ -117,6 +117,7 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     epoch: 12,
     hints: 0,
     hasStagedCopy: false,
+    storeId: 0,
     stored: [{ db: 1, keys: 300, pages: 2, bytes: 65_536 }],
   },
   wait: {

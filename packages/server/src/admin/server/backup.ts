@@ -14,14 +14,14 @@ import { CommandAborted } from '@torc/commands/errors';
 import { answerError } from '@torc/commands/render';
 import { callerOf, forwardToPosition } from '@torc/commands/routing/forward';
 import { EngineKey } from '@torc/storage/key';
-import { STATE_LAST_BACKUP_MS } from '@torc/storage/state-names';
-import { type Batch, selectedEntries } from '../../backup/batch-reader.ts';
-import { digestList, POSITIONS } from '../../backup/digest-list.ts';
+import { STATE_LAST_BACKUP_MS, STATE_STORE_ID } from '@torc/storage/state-names';
+import { type Batch, BATCH_BYTES } from '../../backup/batch.ts';
+import { POSITIONS } from '../../backup/digest-list.ts';
 import { type Entry, NO_BYTES, readEntries } from '../../backup/entry.ts';
 import { EntryWriter } from '../../backup/entry-writer.ts';
 import { TRY_AGAIN } from '../../backup/open-snapshots.ts';
-import { ringPlan, standalonePlan } from '../backup-plan.ts';
 import { shareName, shareOf } from '../../backup/share.ts';
+import { ringPlan, standalonePlan } from '../backup-plan.ts';
 import { answerOf } from '../ring/change.ts';
 import type { AdminCall, AdminContainer, AdminSubcommand } from '../server-info.ts';
 
@@ -29,6 +29,7 @@ const PLACE = 'database:integer position:integer';
 const BATCH = `${PLACE} snapshot batch:integer`;
 const BAD_PLACE = 'ERR invalid database or ring position';
 const SNAPSHOT_ID_CHARS = 36;
+const MAX_CLUSTER_ID_CHARS = 255;
 
 export const torcBackup: AdminContainer = {
   name: 'torc.backup',
@@ -60,39 +61,52 @@ export const torcBackup: AdminContainer = {
       },
     },
     digests: {
-      summary: 'Returns the digests of a batch of entries, their total size, and 1 if the batch is the last.',
+      summary: 'Returns the digests of a batch of entries, their number and size, 1 if it is the last, and key counts.',
       syntax: BATCH,
-      ...atLeader('quorum'),
+      ...atSnapshot(),
       begin: readBatch,
-      run({ reply, result }): void {
-        const { digests, entries, isLast } = result as Batch;
-        reply.value([digestList(digests), entries.length, Number(isLast)]);
-      },
+      run: ({ reply, result }) => reply.value((result as Batch).summary()),
     },
     entries: {
-      summary: 'Returns the entries of a batch, or only those whose bits are set in a mask.',
+      summary: 'Returns the compressed entries of a batch, or only those whose bits are set in a mask.',
       syntax: `${BATCH} [mask]`,
-      ...atLeader('quorum'),
+      ...atSnapshot(),
       begin: readBatch,
       run(call): void {
-        const batch = call.result as Batch;
-        call.reply.value(call.args.count > 6 ? selectedEntries(batch, call.copy(6)) : batch.entries);
+        const blocks = (call.result as Batch).pack(call.args.count > 6 ? call.copy(6) : undefined);
+        if (blocks === undefined) throw new CommandAborted(`${TRY_AGAIN} a later batch was requested meanwhile`);
+        // An array for every reply would cost a full garbage collection every few dozen batches.
+        call.reply.keepBytes = 2 * BATCH_BYTES;
+        call.reply.value(blocks);
       },
     },
     close: {
       summary: 'Frees a snapshot.',
       syntax: `${PLACE} snapshot`,
-      ...atLeader('quorum'),
+      ...atSnapshot(),
       run(call): void {
-        call.server.backups.snapshots.close(call.text(4, SNAPSHOT_ID_CHARS));
+        call.server.backups.snapshots.close(snapshotId(call));
+        call.reply.ok();
+      },
+    },
+    mark: {
+      summary: 'Gives this node the id by which backups recognize their store, unless it has one.',
+      syntax: 'store:integer [cluster-id]',
+      run(call): void {
+        const id = call.integer(2) ?? 0;
+        if (!Number.isSafeInteger(id) || id < 1) return call.reply.error('ERR the store id must be a positive integer');
+        requireCluster(call, 3);
+        if (call.node.engine.state(STATE_STORE_ID) === 0) setState(call, STATE_STORE_ID, id);
         call.reply.ok();
       },
     },
     done: {
       summary: 'Records on this node that a backup is complete.',
-      run({ node, reply }): void {
-        if (node.engine.setState(STATE_LAST_BACKUP_MS, Math.floor(node.wallMs()))) return reply.ok();
-        throw new Refusal('disk-full', 'the disk is full: nothing was written');
+      syntax: '[cluster-id]',
+      run(call): void {
+        requireCluster(call, 2);
+        setState(call, STATE_LAST_BACKUP_MS, Math.floor(call.node.wallMs()));
+        call.reply.ok();
       },
     },
     restore: {
@@ -124,6 +138,16 @@ function atLeader(level: Level): Partial<AdminSubcommand> {
   };
 }
 
+/** The node that has the snapshot answers by itself, even if it no longer leads the partition. */
+function atSnapshot(): Partial<AdminSubcommand> {
+  const isForwarded = (call: Call): boolean => !(call as AdminCall).server.backups.snapshots.has(snapshotId(call));
+  return { ...atLeader('quorum'), isForwarded };
+}
+
+function snapshotId(call: Call): string {
+  return call.text(4, SNAPSHOT_ID_CHARS);
+}
+
 /** Returns an empty key at the position that the arguments name, or no key if they are invalid. */
 function placeKeys(call: Call): EngineKey[] {
   const [db, position = -1] = [call.database(2), call.integer(3)];
@@ -131,8 +155,19 @@ function placeKeys(call: Call): EngineKey[] {
   return [Object.assign(new EngineKey().aim(db, NO_BYTES, 0, 0), { position })];
 }
 
+/** From the client's machine, the address of a member may lead to a node of another ring. */
+function requireCluster(call: Call, arg: number): void {
+  if (arg >= call.args.count || call.text(arg, MAX_CLUSTER_ID_CHARS) === call.node.member?.ring.topology.clusterId)
+    return;
+  throw new CommandAborted('ERR this node is not a member of that ring');
+}
+
+function setState({ node }: Call, name: number, value: number): void {
+  if (!node.engine.setState(name, value)) throw new Refusal('disk-full', 'the disk is full: nothing was written');
+}
+
 function readBatch(call: AdminCall): Promise<Batch> {
-  return call.server.backups.snapshots.batch(call.text(4, SNAPSHOT_ID_CHARS), call.integer(5) ?? Number.NaN);
+  return call.server.backups.snapshots.batch(snapshotId(call), call.integer(5) ?? Number.NaN);
 }
 
 function restore(call: AdminCall): void {

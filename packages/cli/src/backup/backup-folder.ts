@@ -1,0 +1,75 @@
+/** The folder of a backup that is being created. It ends up with a manifest and the parts that this names, or empty. */
+import { type Archive, HEARTBEAT_MS, MANIFEST, presentIn, RUNNING } from './archive.ts';
+import { BackupError } from './backup-error.ts';
+import { type Manifest, manifestBytes, partsOf } from './manifest.ts';
+
+export class BackupFolder {
+  readonly id: string;
+  readonly #archive: Archive;
+  readonly #note: (line: string) => void;
+  #partCount = 0;
+
+  constructor(archive: Archive, id: string, note: (line: string) => void) {
+    this.id = id;
+    this.#archive = archive;
+    this.#note = note;
+  }
+
+  nextPartName(kind: 'data' | 'index'): string {
+    this.#partCount += 1;
+    return `${this.id}/${String(this.#partCount).padStart(6, '0')}.${kind}`;
+  }
+
+  /** Runs `writeParts` while the file `running` keeps `torc backup prune` away, and stores the resulting manifest. */
+  async fill(writeParts: () => Promise<Manifest>): Promise<Manifest> {
+    const mark = (): Promise<void> =>
+      this.#archive.target.put(`${this.id}/${RUNNING}`, [Buffer.from(`${new Date().toISOString()}\n`)]);
+    let marked = mark();
+    await marked;
+    const heartbeat = setInterval(() => {
+      marked = Promise.allSettled([marked.then(mark)]).then(() => {});
+    }, HEARTBEAT_MS);
+    let kept: string[] = [];
+    try {
+      const manifest = await writeParts();
+      kept = await this.#commit(manifest);
+      return manifest;
+    } finally {
+      clearInterval(heartbeat);
+      await marked;
+      await this.#deleteAllBut(kept);
+    }
+  }
+
+  /** Returns the names of the backup's files. */
+  async #commit(manifest: Manifest): Promise<string[]> {
+    const archive = this.#archive;
+    const parts = partsOf(manifest.shares);
+    const isPresent = presentIn(await archive.folders());
+    const lost = parts.find((part) => !isPresent(part));
+    if (lost !== undefined) {
+      throw new BackupError(`${archive.pathOf(lost.name)} was deleted during the backup: run it again`);
+    }
+    await archive.target.put(`${this.id}/${MANIFEST}`, [manifestBytes(manifest)]);
+    return [`${this.id}/${MANIFEST}`, ...parts.map(({ name }) => name)];
+  }
+
+  /**
+   * A manifest may exist although writing it failed. It is deleted first, and the file `running` last. A failure is
+   * harmless, because pruning also cleans up.
+   */
+  async #deleteAllBut(kept: readonly string[]): Promise<void> {
+    const { target } = this.#archive;
+    const [manifest, running] = [`${this.id}/${MANIFEST}`, `${this.id}/${RUNNING}`];
+    const skipped = new Set([...kept, running]);
+    try {
+      if (!skipped.has(manifest)) await target.delete(manifest);
+      const own = (await this.#archive.folders()).find(({ id }) => id === this.id);
+      for (const { name } of own?.files ?? []) if (!skipped.has(name)) await target.delete(name);
+      await target.delete(running);
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      this.#note(error.message);
+    }
+  }
+}

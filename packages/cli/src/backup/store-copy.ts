@@ -1,0 +1,104 @@
+/**
+ * Copies all shares of a store.
+ *
+ * 1. A share counts as copied only if its leader confirmed that the snapshot has exactly the planned key range.
+ * 2. A share that was split meanwhile is replaced by its pieces. Any other change of the partitions fails the backup.
+ * 3. The result is returned only if the copied shares cover every database exactly once.
+ */
+import type { Plan, PlannedShare } from '@torc/server/admin/backup-plan';
+import { POSITIONS } from '@torc/server/backup/digest-list';
+import { type Share, shareName } from '@torc/server/backup/share';
+import type { WorkState } from '../work-progress.ts';
+import { BackupError, DamagedBackup, ShareChanged } from './backup-error.ts';
+import { coversExactly, overlap } from './coverage.ts';
+import { inParallel } from './in-parallel.ts';
+import { type StoredShare, totalOf } from './manifest.ts';
+import { withRetries } from './node-link.ts';
+import { type CopyPorts, ShareCopy } from './share-copy.ts';
+import { findDamage } from './verify.ts';
+
+const SHARES_AT_ONCE = 4;
+
+export interface StoreCopyPorts extends CopyPorts {
+  readonly verifies: boolean;
+  note(line: string): void;
+}
+
+export class StoreCopy {
+  readonly #ports: StoreCopyPorts;
+  readonly #bases: ReadonlyMap<string, StoredShare>;
+  #plan: Plan;
+  /** The progress of the latest attempt for each share. */
+  readonly #attempts = new Map<Share, ShareCopy['progress']>();
+  readonly #copied: Share[] = [];
+
+  /** `bases` has the shares of the previous backup, by name. */
+  constructor(ports: StoreCopyPorts, plan: Plan, bases: ReadonlyMap<string, StoredShare>) {
+    this.#ports = ports;
+    this.#plan = plan;
+    this.#bases = bases;
+  }
+
+  get progress(): WorkState {
+    const attempts = [...this.#attempts.values()];
+    const doneBytes = totalOf(attempts, ({ dataBytes }) => dataBytes);
+    const doneKeys = totalOf(attempts, ({ keys }) => totalOf(Object.values(keys), Number));
+    const expectedKeys = totalOf(this.#plan.databases, ({ keys }) => keys);
+    const totalBytes = doneKeys === 0 ? undefined : doneBytes * Math.max(1, expectedKeys / doneKeys);
+    return { doneBytes, totalBytes, detail: `${doneKeys.toLocaleString('en-US')} keys` };
+  }
+
+  /** Returns the shares that have keys. */
+  async run(): Promise<StoredShare[]> {
+    const { databases, shares } = this.#plan;
+    const stored = await inParallel(shares, SHARES_AT_ONCE, (share) => this.#copy(share));
+    const everything = { databases: databases.map(({ db }) => db), first: 0, last: POSITIONS - 1 };
+    if (coversExactly(this.#copied, everything)) return stored.flat();
+    throw new BackupError('the partitions that were copied do not cover the ring: run the backup again');
+  }
+
+  async #copy(share: PlannedShare): Promise<StoredShare[]> {
+    const stored: StoredShare[] = [];
+    const pieces = await withRetries(async () => {
+      try {
+        stored.push(...(await this.#copyOnto(this.#bases.get(shareName(share)), share)));
+        this.#copied.push(share);
+        return [];
+      } catch (error) {
+        if (!(error instanceof ShareChanged)) throw error;
+        if (this.#piecesOf(share).length === 0) this.#plan = await this.#ports.link.plan();
+        // Without pieces, either the leader or the node that was asked has not learned the new topology yet.
+        if (this.#piecesOf(share).length === 0) throw error;
+        return this.#piecesOf(share);
+      }
+    });
+    if (pieces.length > 0) this.#attempts.delete(share);
+    for (const piece of pieces) stored.push(...(await this.#copy(piece)));
+    return stored;
+  }
+
+  /** Returns the shares that have replaced this one in the latest plan, or none if that plan still has it. */
+  #piecesOf(share: Share): PlannedShare[] {
+    const pieces = this.#plan.shares.filter((other) => overlap(other, share));
+    if (coversExactly(pieces, share)) return pieces.length > 1 ? pieces : [];
+    throw new BackupError('the layout of a database changed during the backup: run it again');
+  }
+
+  /** If the base turns out to be damaged, the share is copied whole. */
+  async #copyOnto(base: StoredShare | undefined, share: PlannedShare): Promise<StoredShare[]> {
+    const { archive, link, verifies } = this.#ports;
+    try {
+      const copy = new ShareCopy(this.#ports, share, base);
+      this.#attempts.set(share, copy.progress);
+      const stored = await copy.run();
+      if (stored === undefined) return [];
+      const [problem] = verifies ? await findDamage(archive, [stored], () => link.throwIfCancelled()) : [];
+      if (problem !== undefined) throw new DamagedBackup(problem);
+      return [stored];
+    } catch (error) {
+      if (!(error instanceof DamagedBackup) || base === undefined) throw error;
+      this.#ports.note(`${error.message}: copying its keys again`);
+      return this.#copyOnto(undefined, share);
+    }
+  }
+}

@@ -1,0 +1,26 @@
+/** Checks the test that keeps a backup with a gap or an overlap from being completed. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Share } from '@torc/server/backup/share';
+import { coversExactly } from '../../src/backup/coverage.ts';
+
+const share = (first: number, last: number, ...databases: number[]): Share => ({ databases, first, last });
+const WHOLE = share(0, 99, 0, 1);
+
+test('shares of different sizes and layouts cover the whole, in any order', () => {
+  assert.ok(coversExactly([share(50, 99, 0), share(0, 99, 1), share(25, 49, 0), share(0, 24, 0)], WHOLE));
+});
+
+test('a gap, an overlap or an excess is not a cover', () => {
+  const cases = {
+    nothing: [],
+    'no beginning': [share(1, 99, 0, 1)],
+    'no end': [share(0, 98, 0, 1)],
+    'a gap': [share(0, 49, 0, 1), share(51, 99, 0, 1)],
+    'a missing database': [share(0, 99, 0)],
+    'a share and its half': [WHOLE, share(50, 99, 0, 1)],
+    'further positions': [share(0, 199, 0, 1)],
+    'a further database': [share(0, 99, 0, 1, 2)],
+  };
+  for (const [name, pieces] of Object.entries(cases)) assert.ok(!coversExactly(pieces, WHOLE), name);
+});
