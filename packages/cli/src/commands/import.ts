@@ -88,7 +88,7 @@ async function runImport(text: string, flags: ImportFlags): Promise<number> {
     process.stderr.write(`torc: ${message}\n`);
     if (run.isPartial) {
       const cure = flags.follow ? 'empty its databases with FLUSHDB first' : 'add --replace';
-      process.stderr.write(`torc: the target has only a part of the data; to import again, ${cure}\n`);
+      process.stderr.write(`torc: the keys imported so far remain in the target; to import again, ${cure}\n`);
     }
     if (flags.json) printJson({ error: message, dryRun: flags.dryRun, ...run.tally.summary() });
     return FAILED;

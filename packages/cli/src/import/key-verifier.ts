@@ -30,6 +30,8 @@ const LENGTH_COMMANDS: Readonly<Record<CollectionType, string>> = {
 
 /** Allows for the clocks of the target, and for Redis 6, which replicates expiries as durations. */
 const EXPIRY_TOLERANCE_MS = 1000;
+/** The memory of the two byte arrays for an element, the expected one and the reply, apart from their content. */
+const ITEM_BYTES = 256;
 const NO_EXPIRY = -1;
 const NO_KEY = -2;
 
@@ -45,6 +47,7 @@ export class KeyVerifier implements KeySink {
   #group: Word = '';
   #consumer: Word = '';
   #chargedBytes = 0;
+  #unchargedItems = 0;
 
   constructor(target: Target, tally: Tally) {
     this.#target = target;
@@ -94,6 +97,7 @@ export class KeyVerifier implements KeySink {
 
   content(key: ImportKey, event: ContentEvent): Wait {
     const { name } = key;
+    this.#unchargedItems = itemCountOf(event);
     if (event.kind === 'elements') this.#elements(key, event.elements);
     else if (event.kind === 'fields') this.#fields(key, event.fields);
     else if (event.kind === 'entries') this.#entries(key, event.entries);
@@ -179,8 +183,24 @@ export class KeyVerifier implements KeySink {
   #probe(key: ImportKey, problem: string, [name = '', ...args]: readonly Word[], matches: Probe['matches']): void {
     this.#pump.open({ key, problem, matches }, key.db, key.name).command(name, ...args);
     // The content that was read since the last probe stays in memory until this one is answered.
-    this.#pump.close(key.sizeBytes - this.#chargedBytes);
+    this.#pump.close(key.sizeBytes - this.#chargedBytes + ITEM_BYTES * this.#unchargedItems);
+    this.#unchargedItems = 0;
     this.#chargedBytes = key.sizeBytes;
+  }
+}
+
+function itemCountOf(event: ContentEvent): number {
+  switch (event.kind) {
+    case 'elements':
+      return event.elements.length;
+    case 'fields':
+      return 2 * event.fields.length;
+    case 'scores':
+      return 2 * event.members.length;
+    case 'entries':
+      return event.entries.reduce((sum, { strings }) => sum + 2 + strings.length, 0);
+    default:
+      return 0;
   }
 }
 

@@ -106,6 +106,9 @@ export class JsonLinesDecoder {
 }
 
 function parsed(text: string): JsonObject {
+  if (text.startsWith('[')) {
+    throw new CodecError("expected one JSON object on each line; jq -c '.[]' converts an array to that form");
+  }
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -116,7 +119,7 @@ function parsed(text: string): JsonObject {
     throw new CodecError(`invalid JSON (${cause}): expected an RDB file, or one JSON object on each line`);
   }
   if (isObject(value)) return value;
-  throw new CodecError("expected one JSON object on each line; jq -c '.[]' converts an array to that form");
+  throw new CodecError('expected one JSON object on each line');
 }
 
 function keyOf(record: JsonObject): RdbKey {

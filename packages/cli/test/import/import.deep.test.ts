@@ -101,6 +101,15 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     assert.deepEqual(await run(target, 'KEYS', '*'), [Buffer.from('whole')]);
   });
 
+  test('a key with a million tiny elements is imported, verified and exported in a small heap', async () => {
+    const value = Array.from({ length: 1000 }, (_, at) => String(at));
+    const lineOf = (more: boolean): string => `${JSON.stringify({ key: 'huge', type: 'list', value, more })}\n`;
+    writeFileSync(join(place.folder, 'huge.jsonl'), lineOf(true).repeat(999) + lineOf(false));
+    const line = 'torc import huge.jsonl --verify && torc export again.jsonl && torc import again.jsonl --verify --dry-run';
+    const { code, err } = await place.sh(line, await place.node(), { NODE_OPTIONS: '--max-old-space-size=96' });
+    assert.equal(code, 0, err);
+  });
+
   test('follows a source with TLS into a ring with TLS and users, and exports from it', async () => {
     using authority = await TestAuthority.make();
     using secrets = new SecretFiles();

@@ -58,6 +58,7 @@ test('an invalid file is reported with the line and the cause', () => {
   const cases: readonly (readonly [string | Buffer, RegExp])[] = [
     ['{"key":"a","value":"b"', /invalid JSON/],
     ['[{"key":"a","value":"b"}]', /jq -c/],
+    ['[\n  {"key":"a","value":"b"}\n]', /jq -c/],
     [Buffer.from('{"key":"grüße","value":""}', 'latin1'), /not valid UTF-8/],
     ['{"key":"a","value":"\\ud800"}', /valid Unicode/],
     ['{"key":"a","value":1}', /"value" of a string must be a string/],

@@ -152,7 +152,7 @@ export class RdbReader {
     const stored = yield* this.#input.raw(computed.length);
     // A server with `rdbchecksum no` writes zeros.
     if (stored.every((byte) => byte === 0) || stored.every((byte, at) => byte === computed[at])) return;
-    throw new CodecError('the RDB file is damaged: its checksum is wrong');
+    throw new CodecError('the RDB file is damaged: its checksum is wrong, so any of its keys may be wrong');
   }
 
   #position(): string {
