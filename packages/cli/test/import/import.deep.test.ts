@@ -105,7 +105,8 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     const value = Array.from({ length: 1000 }, (_, at) => String(at));
     const lineOf = (more: boolean): string => `${JSON.stringify({ key: 'huge', type: 'list', value, more })}\n`;
     writeFileSync(join(place.folder, 'huge.jsonl'), lineOf(true).repeat(999) + lineOf(false));
-    const line = 'torc import huge.jsonl --verify && torc export again.jsonl && torc import again.jsonl --verify --dry-run';
+    const line =
+      'torc import huge.jsonl --verify && torc export again.jsonl && torc import again.jsonl --verify --dry-run';
     const { code, err } = await place.sh(line, await place.node(), { NODE_OPTIONS: '--max-old-space-size=96' });
     assert.equal(code, 0, err);
   });
@@ -179,11 +180,13 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     for (const client of [one, two]) {
       const isUp = async (): Promise<boolean> => textOf(await run(client, 'CLUSTER', 'INFO')).includes('state:ok');
       await until('the cluster is up', LIMIT_MS, async () => (await isUp()) || undefined);
+      const rights = '+psync +replconf +info +ping +cluster|slots +cluster|nodes'.split(' ');
+      await run(client, 'ACL', 'SETUSER', 'mover', 'on', '>secret', ...rights);
       // Each master accepts its own keys, and redirects the others.
       await Promise.all(Array.from({ length: 500 }, (_, at) => client.command('SET', `key:${at}`, String(at))));
     }
     const port = await place.node();
-    const command = `torc import redis://127.0.0.1:${first.port}`;
+    const command = `TORC_SOURCE_PASSWORD=secret torc import redis://mover@127.0.0.1:${first.port}`;
     const { code, text, err } = await place.sh(`${command} --verify`, port);
     assert.equal(code, 0, err);
     assert.match(text, /^imported 500 keys .*\nverified 500 keys/m);
