@@ -355,6 +355,8 @@ export interface Command
     TransactionTraits,
     PubSubTraits,
     AccessTraits {
+  /** Whether the command changes the state of its connection, and so cannot be used over HTTP. */
+  readonly needsConnection?: boolean | undefined;
   /** The subcommands, selected by argument 1. Without that argument the command itself runs, if its arity allows. */
   readonly subcommands?: readonly Command[] | undefined;
   /**

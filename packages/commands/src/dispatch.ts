@@ -57,7 +57,7 @@ export function subcommandOf(call: Call, container: Command): Command | undefine
 function rejectMalformed(call: Call, base: Command | undefined, command: Command | undefined): undefined {
   if (command !== undefined) reject(call, command, wrongArity(command));
   else if (base !== undefined) reject(call, command, unknownSubcommand(call.args, base));
-  else if (isHttp(call)) call.session.closing = true;
+  else if (!call.session.isHttp && isHttp(call)) call.session.closing = true;
   else reject(call, command, unknownCommand(call.args));
 }
 

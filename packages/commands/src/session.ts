@@ -26,6 +26,8 @@ export class Session {
   isChecked = false;
   /** Whether this is the session in which a script's commands run. */
   isScript = false;
+  /** Whether the commands come from HTTP requests, whose clients cannot follow a `MOVED` reply. */
+  isHttp = false;
   /** The connection ends once the replies so far have been sent. */
   closing = false;
   /**

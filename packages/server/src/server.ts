@@ -15,6 +15,8 @@ import { sleep } from '@torc/node/time/sleep';
 import type { AutoscaleSettings } from './autoscale/autoscale-settings.ts';
 import { requireUnused } from './directory/directory-lock.ts';
 import { requireFreePort } from './net/listen.ts';
+import { HttpPortError } from './http/http-port-error.ts';
+import type { HttpServer } from './http/http-server.ts';
 import type { LogOutput } from './log/log-output.ts';
 import { NodeLog } from './log/node-log.ts';
 import { LogThrottle } from './log/log-throttle.ts';
@@ -39,6 +41,7 @@ import type { ListedMember } from './join/peer-list.ts';
 import { ownPlace, type Peering, PeerSide } from './join/peering.ts';
 import { NodeWatch } from './log/node-watch.ts';
 import type { MetricsServer } from './metrics/metrics-server.ts';
+import type { Observed } from './metrics/observation.ts';
 import type { RingOptions } from './admin/ring-host.ts';
 import { lonePeering, membershipOf, RingSide } from './ring-side.ts';
 import type { Certificates } from './tls/certificates.ts';
@@ -70,6 +73,10 @@ export interface ServeOptions extends NodeRuntimeOptions, RingOptions, AddressOp
   readonly logOutput?: LogOutput;
   /** The port of the HTTP metrics server; 0 picks a free port. If omitted, metrics are not served. */
   readonly metricsPort?: number;
+  /** The port of the HTTP interface; 0 picks a free port. If omitted, HTTP is not served. */
+  readonly httpPort?: number;
+  /** Further host names under which HTTP clients may address this node. */
+  readonly httpHosts?: readonly string[];
   /** Makes the node a ring member. Its host and port then come from the member list. */
   readonly peering?: Peering;
 }
@@ -82,6 +89,7 @@ interface ServerParts {
   readonly runtime: NodeRuntime;
   readonly resp: RespServer;
   readonly metrics: MetricsServer | undefined;
+  readonly http: HttpServer | undefined;
   readonly credentials: NodeCredentials;
   readonly ring: RingSide | undefined;
 }
@@ -92,6 +100,7 @@ export class TorcServer {
   readonly tlsPort: number | undefined;
   readonly metricsHost: string;
   readonly metricsPort: number | undefined;
+  readonly httpPort: number | undefined;
   readonly recovery: TorcNode['engine']['recovery'];
   /** Resolves with the error after a fatal disk failure. */
   readonly failed: Promise<Error>;
@@ -103,6 +112,7 @@ export class TorcServer {
   readonly #runtime: NodeRuntime;
   readonly #resp: RespServer;
   readonly #metrics: MetricsServer | undefined;
+  readonly #http: HttpServer | undefined;
   readonly #credentials: NodeCredentials;
   #ring: RingSide | undefined;
   #onRemoved: (node: string) => void = () => {};
@@ -112,7 +122,7 @@ export class TorcServer {
   #becoming: Promise<unknown> | undefined;
   #closing: Promise<void> | undefined;
 
-  private constructor({ options, runtime, resp, metrics, credentials, ring }: ServerParts) {
+  private constructor({ options, runtime, resp, metrics, http, credentials, ring }: ServerParts) {
     const { host, port, tlsPort } = resp.info;
     this.#options = options;
     this.#credentials = credentials;
@@ -121,6 +131,7 @@ export class TorcServer {
     this.port = port;
     this.metricsHost = metrics?.host ?? host;
     this.metricsPort = metrics?.port;
+    this.httpPort = http?.port;
     this.recovery = resp.node.engine.recovery;
     this.failed = runtime.failed;
     this.asked = runtime.asked;
@@ -130,7 +141,8 @@ export class TorcServer {
     this.#runtime = runtime;
     this.#resp = resp;
     this.#metrics = metrics;
-    runtime.log.emit('ready', { host, port, metricsPort: metrics?.port, tookMs: runtime.ageMs });
+    this.#http = http;
+    runtime.log.emit('ready', { host, port, metricsPort: metrics?.port, httpPort: http?.port, tookMs: runtime.ageMs });
     this.#serveAs(ring);
     // Start the worker now, so that the first flush does not wait for a thread to start.
     runtime.ports.executor.warm();
@@ -152,7 +164,7 @@ export class TorcServer {
       // Bind the peer port first. If two processes are started with the same member address, one of them then fails
       // before it opens any file.
       await peers?.port.bound;
-      for (const one of [port, options.tlsPort ?? 0]) await requireFreePort(bind, one);
+      await requireFreePorts(bind, port, options);
       const runtime = await NodeRuntime.take(options, log);
       taken.push(runtime, { close: () => peers?.closeCalls() });
       runtime.starting(options.version);
@@ -187,8 +199,10 @@ export class TorcServer {
       await Promise.all([access.users.join(node.member?.users), libraries.join(node.member?.functions)]);
       await resp.listen();
       taken.push(resp);
+      const http = await openHttp(runtime, resp, options);
+      taken.push(http);
       const metrics = await openMetrics(runtime, resp, options);
-      return new TorcServer({ options, runtime, resp, metrics, credentials, ring });
+      return new TorcServer({ options, runtime, resp, metrics, http, credentials, ring });
     } catch (error) {
       // Close everything acquired so far, and rethrow the startup error. Errors from closing are ignored, so that they
       // neither hide that error nor leave the data directory locked.
@@ -297,6 +311,7 @@ export class TorcServer {
     const resp = this.#resp;
     this.#runtime.stopping(resp.info.connections());
     resp.finish();
+    this.#http?.close();
     resp.node.endWalks();
     await this.#becoming;
     this.#runtime.watch?.close();
@@ -313,18 +328,45 @@ export class TorcServer {
   }
 }
 
-async function openMetrics(
-  { jobs, ports }: NodeRuntime,
+async function requireFreePorts(bind: readonly string[], port: number, options: ServeOptions): Promise<void> {
+  const { tlsPort = 0, httpPort = 0 } = options;
+  for (const one of [port, tlsPort]) await requireFreePort(bind, one);
+  await requireFreePort(bind, httpPort).catch((error: unknown) => {
+    throw new HttpPortError(httpPort, error as Error);
+  });
+}
+
+async function openHttp(
+  runtime: NodeRuntime,
   resp: RespServer,
-  { metricsHost, metricsPort: port, logOutput }: ServeOptions,
+  options: ServeOptions,
+): Promise<HttpServer | undefined> {
+  const { httpPort: port, httpHosts = [], peering } = options;
+  if (port === undefined) return undefined;
+  // Import the HTTP server only when it is enabled, so that other nodes do not spend time and memory on its framework.
+  const http = await import('./http/http-server.ts');
+  const listed = peering?.members.find(({ node }) => node === peering.node);
+  const names = [...httpHosts, ...resp.info.bind, options.advertise?.host, listed?.host];
+  const hosts = names.filter((name) => name !== undefined);
+  return http.HttpServer.open(resp, observedOf(runtime, resp, options), runtime.log, { port, hosts });
+}
+
+async function openMetrics(
+  runtime: NodeRuntime,
+  resp: RespServer,
+  options: ServeOptions,
 ): Promise<MetricsServer | undefined> {
+  const { metricsHost = resp.info.bind.find(isLoopback) ?? '127.0.0.1', metricsPort: port } = options;
   if (port === undefined) return undefined;
   // Import the metrics server only when metrics are enabled, because its dependencies use about 20 MB.
   const metrics = await import('./metrics/metrics-server.ts');
-  const { info, node } = resp;
-  const observed = {
-    node,
-    info,
+  return metrics.MetricsServer.open(metricsHost, port, observedOf(runtime, resp, options));
+}
+
+function observedOf({ jobs, ports }: NodeRuntime, resp: RespServer, { logOutput }: ServeOptions): Observed {
+  return {
+    node: resp.node,
+    info: resp.info,
     lags: ports.clock.lags,
     jobs: jobs.stats,
     logOutput,
@@ -333,7 +375,6 @@ async function openMetrics(
       return resp.ringHost?.ring;
     },
   };
-  return metrics.MetricsServer.open(metricsHost ?? info.bind.find(isLoopback) ?? '127.0.0.1', port, observed);
 }
 
 export function respOptions(

@@ -39,6 +39,11 @@ export function devCommand(main: string): Command {
       wholeIn(1, 65_535 - PEER_PORT_OFFSET - MAX_NODES),
       DEFAULT_PORT,
     )
+    .addOption(
+      new Option('--http-port <port>', 'HTTP port of the first node, or 0 for free ports; by default there is none')
+        .argParser(wholeIn(0, 65_535 - MAX_NODES))
+        .env('TORC_HTTP_PORT'),
+    )
     .option('--unsharded <list>', 'databases of a new ring that each stay in one partition, such as 1-15', databases)
     .option('--data <directory>', 'parent directory for the data directories of the nodes', './data/dev')
     .addOption(

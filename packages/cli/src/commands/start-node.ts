@@ -49,6 +49,7 @@ async function serve(options: ServeOptions): Promise<TorcServer> {
   const server = await TorcServer.start(options);
   const node = options.peering?.node;
   printMetrics(server);
+  printHttp(server);
   if (server.tlsPort !== undefined)
     process.stdout.write(`torc tls resp=${endpointText({ host: server.host, port: server.tlsPort })}\n`);
   if (node !== undefined) {
@@ -123,6 +124,11 @@ function letGoOfParent(): void {
  */
 function printMetrics({ metricsHost: host, metricsPort: port }: TorcServer): void {
   if (port !== undefined) process.stdout.write(`torc metrics http://${endpointText({ host, port })}/metrics\n`);
+}
+
+function printHttp({ host, httpPort: port, tlsPort }: TorcServer): void {
+  const scheme = tlsPort === undefined ? 'http' : 'https';
+  if (port !== undefined) process.stdout.write(`torc http ${scheme}://${endpointText({ host, port })}/\n`);
 }
 
 /** Suggests three commands to a first-time user. */

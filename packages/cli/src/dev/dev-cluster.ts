@@ -22,6 +22,7 @@ export interface DevFlags {
   readonly nodes: number;
   readonly shards: number;
   readonly port: number;
+  readonly httpPort?: number;
   readonly data: string;
   readonly logLevel: string;
   readonly unsharded?: string;
@@ -76,16 +77,16 @@ export class DevCluster {
     for (const [i, name] of names.entries()) {
       if (wasRemoved(join(data, name)))
         process.stderr.write(`torc: ${name} was removed from the ring, and is not started\n`);
-      else if (!running.has(name)) this.#start(name, port + i, founding);
+      else if (!running.has(name)) this.#start(name, port + i, [...founding, ...httpFlags(this.#flags, i)]);
     }
     const late = setTimeout(() => this.#showLate(), MEET_MS);
     await Promise.all(this.#nodes.map(({ ended }) => ended));
     clearTimeout(late);
   }
 
-  #start(name: string, port: number, founding: readonly string[]): void {
+  #start(name: string, port: number, flags: readonly string[]): void {
     const { data, logLevel } = this.#flags;
-    const args = ['start', '--bootstrap', '--node', name, '--port', String(port), ...founding];
+    const args = ['start', '--bootstrap', '--node', name, '--port', String(port), ...flags];
     const child = spawn(
       process.execPath,
       [
@@ -166,6 +167,11 @@ export class DevCluster {
       for (const { child } of this.#nodes) child.kill('SIGKILL');
     }, STOP_MS).unref();
   }
+}
+
+/** The nodes serve HTTP on consecutive ports, or each on a free port if the first is 0. */
+function httpFlags({ httpPort }: DevFlags, index: number): string[] {
+  return httpPort === undefined ? [] : ['--http-port', String(httpPort === 0 ? 0 : httpPort + index)];
 }
 
 /**

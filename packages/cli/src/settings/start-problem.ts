@@ -8,13 +8,22 @@ import { codeOf, orElse } from '@torc/server/process/error-code';
 import { CredentialError } from '@torc/server/process/credential-files';
 import { FileLimitError } from '@torc/server/process/file-room';
 import { UnsafeBindError } from '@torc/server/protection';
+import { HttpPortError } from '@torc/server/http/http-port-error';
 import { JoinRefusal } from '@torc/server/join/join-answer';
 import { memberFileCure } from '@torc/server/join/member-files';
 import { PeerListError } from '@torc/server/join/peer-list';
 import { MetricsPortError } from '@torc/server/metrics/metrics-port-error';
 import { MembershipError } from '@torc/server/join/peering';
 
-const SAY_ALL = [UnsafeBindError, PeerListError, MetricsPortError, FileLimitError, CredentialError, UsersError];
+const SAY_ALL = [
+  UnsafeBindError,
+  PeerListError,
+  MetricsPortError,
+  HttpPortError,
+  FileLimitError,
+  CredentialError,
+  UsersError,
+];
 
 const MORE_FILES = 'too many files are open: raise the limit (ulimit -n), or stop the processes that hold them';
 

@@ -127,6 +127,23 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       choice('log-level', 'minimum level to log to standard error', 'info', LOG_LEVELS, option('logLevel')),
       choice('log-format', 'log format; pretty is human-readable', 'json', LOG_FORMATS, option('logFormat')),
       whole(
+        'http-port',
+        'serve the HTTP interface on this port, as HTTPS if --tls-port is set; 0 picks a free one',
+        undefined,
+        [0, 65_535],
+        option('httpPort'),
+      ),
+      {
+        ...text(
+          'http-hosts',
+          'names',
+          'host names that HTTP clients may use besides localhost and those of --bind and --advertise, separated by commas',
+          undefined,
+          (typed) => ({ httpHosts: parseHosts(typed) }),
+        ),
+        native: 'list',
+      },
+      whole(
         'metrics-port',
         'serve /metrics, /health and /ready on this port; 0 picks a free one',
         undefined,

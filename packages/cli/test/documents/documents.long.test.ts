@@ -1,6 +1,6 @@
 /**
- * Runs the commands and programs in the README and the manual verbatim. Only ports and paths are replaced: 7379 and the
- * following ports by free ones, and `/var/lib/torc` and `./data` by the test's own directories.
+ * Runs the commands and programs in the README and the manual verbatim. Only ports and paths are replaced: 7379, 8379
+ * and the following ports by free ones, and `/var/lib/torc` and `./data` by the test's own directories.
  */
 import assert from 'node:assert/strict';
 import { symlinkSync, writeFileSync } from 'node:fs';
@@ -47,9 +47,13 @@ describe('documents', { timeout: 900_000 }, () => {
   let ring = 0;
   /** Counts the code blocks run so far, so that the nodes that npm starts get a separate directory for each block. */
   let started = 0;
+  /** The first HTTP port of each ring, by its first client port. */
+  const httpPorts = new Map<number, number>();
 
   before(async () => {
-    ring = await place.ring();
+    const httpPort = await freeRow(3);
+    ring = await place.ring('--http-port', String(httpPort));
+    httpPorts.set(ring, httpPort);
     writeFileSync(join(place.folder, 'torc.toml'), 'memory = "300mb"\n');
     writeFileSync(join(place.folder, 'package.json'), '{ "type": "module" }\n');
     symlinkSync(join(root, 'node_modules'), join(place.folder, 'node_modules'));
@@ -109,6 +113,7 @@ describe('documents', { timeout: 900_000 }, () => {
    */
   async function runCommands(commands: readonly PrintedCommand[]): Promise<void> {
     const own = commands.some(({ command }) => SERVES.test(command)) ? await freeRow(6) : ring;
+    if (own !== ring) httpPorts.set(own, await freeRow(3));
     started += 1;
     const servers: Serving[] = [];
     let variables = '';
@@ -137,7 +142,9 @@ describe('documents', { timeout: 900_000 }, () => {
 
   /** Substitutes the test's ports and directories into a command. npm scripts are taken from this checkout. */
   function here(line: string, port: number): string {
+    const httpPort = httpPorts.get(port) ?? 0;
     const moved = line
+      .replaceAll(/\b83(79|8[01])\b/g, (_, last: string) => String(httpPort + Number(last) - 79))
       .replaceAll(/\b(1?)73(79|8\d)\b/g, (_, peer: string, last: string) =>
         String(port + Number(last) - 79 + (peer === '' ? 0 : PEER_OFFSET)),
       )
@@ -147,7 +154,7 @@ describe('documents', { timeout: 900_000 }, () => {
     if (!moved.startsWith('npm ')) return moved;
     const own = ` --port ${port} --data ${join(place.folder, `npm-${started}`)}`;
     const whole = moved.startsWith('npm start')
-      ? `npm start --${own}`
+      ? `npm start --${own} --http-port ${httpPort}`
       : moved.replace(/ -- dev\b.*/, (dev) => dev + own);
     return `cd '${root}' && ${whole}`;
   }

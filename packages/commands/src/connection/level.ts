@@ -8,6 +8,7 @@ import type { Row } from '../table/row.ts';
 
 const torcLevel: Row = {
   name: 'torc.level',
+  needsConnection: true,
   flags: ['fast'],
   group: 'connection',
   since: '0.1.0',
@@ -48,6 +49,7 @@ function setLevels(call: Call): string | undefined {
  */
 const readonly: Row = {
   name: 'readonly',
+  needsConnection: true,
   flags: ['loading', 'stale', 'fast'],
   group: 'cluster',
   categories: ['connection'],

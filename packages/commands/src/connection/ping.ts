@@ -34,6 +34,7 @@ const echo: Row = {
 
 const select: Row = {
   name: 'select',
+  needsConnection: true,
   flags: ['loading', 'stale', 'fast'],
   since: '1.0.0',
   summary: 'Selects the database for this connection.',
@@ -50,6 +51,7 @@ const select: Row = {
 
 const quit: Row = {
   name: 'quit',
+  needsConnection: true,
   arity: -1,
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
   since: '1.0.0',

@@ -43,7 +43,7 @@ export function satisfies(current: ReadView, comparison: Comparison, args: Comma
 }
 
 /** Returns the digest of a live value: its XXH3 hash in lower-case hexadecimal. */
-export function digestOf({ bytes, valueStart, valueEnd }: ReadView): string {
+export function digestOf({ bytes, valueStart, valueEnd }: Pick<ReadView, 'bytes' | 'valueStart' | 'valueEnd'>): string {
   return xxh3(bytes, valueStart, valueEnd).toString(16).padStart(DIGEST_CHARS, '0');
 }
 

@@ -38,6 +38,7 @@ interface Declaration<Server extends CommandServer>
   readonly replyIfChanged?: string | Command['replyIfChanged'];
   readonly needsFeature?: string | Command['needsFeature'];
   readonly isQuick?: boolean;
+  readonly needsConnection?: boolean;
 }
 
 export type Subcommand<Server extends CommandServer = CommandServer> = Declaration<Server> &
@@ -179,6 +180,7 @@ function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]
     patternRefusal: row.patternRefusal,
     databases: row.databases,
     isSecret: row.isSecret,
+    needsConnection: row.needsConnection ?? group === 'transactions',
   };
 }
 

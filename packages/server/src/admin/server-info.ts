@@ -95,6 +95,8 @@ export interface ServerInfo extends CommandServer, Clients {
    * The number of commands rejected for exceeding `--latency-budget`, by whether this node or the ring was overloaded.
    */
   readonly overloaded: { node: number; ring: number };
+  /** The number of HTTP responses, by status code. */
+  readonly httpResponses: Map<number, number>;
   /** Bytes transferred on client connections since the start. Updated per chunk, not per command. */
   readonly traffic: Traffic;
   /** Resident memory of the process, in bytes. */
@@ -118,7 +120,8 @@ type Count =
   | 'refusedConnections'
   | 'brokenInput'
   | 'totalCommands'
-  | 'overloaded';
+  | 'overloaded'
+  | 'httpResponses';
 
 export function countsAtStart(): Pick<ServerInfo, Count> {
   return {
@@ -128,5 +131,6 @@ export function countsAtStart(): Pick<ServerInfo, Count> {
     brokenInput: 0,
     totalCommands: 0,
     overloaded: { node: 0, ring: 0 },
+    httpResponses: new Map(),
   };
 }

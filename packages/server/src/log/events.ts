@@ -83,6 +83,7 @@ export const EVENTS = {
       host: 'listen address',
       port: 'client (RESP) port',
       metricsPort: 'metrics port, if enabled',
+      httpPort: 'HTTP port, if enabled',
       tookMs: 'time since the node started',
     },
   },
@@ -379,6 +380,14 @@ export const EVENTS = {
       client: 'client address',
       why: 'client behaviour: half-sent (incomplete command or transaction), not-reading, or sends-without-reading',
       heldBytes: 'bytes of commands or replies buffered for the client',
+      untold: 'repeats suppressed since this event was last logged',
+    },
+  },
+  'http-failed': {
+    level: 'error',
+    text: 'an HTTP request failed with an internal error: this is a bug in Torc, please report it',
+    fields: {
+      error: 'type of the error, and where it was thrown',
       untold: 'repeats suppressed since this event was last logged',
     },
   },

@@ -51,6 +51,11 @@ export const RESP_METRICS: readonly Metric[] = metricsOf({
     help: 'New connections that are queued by --connection-rate or --tls-connection-rate, or are in the TLS handshake.',
     read: ({ info }) => info.waitingConnections(),
   },
+  torc_http_responses_total: {
+    help: 'Responses on --http-port, by status code. HTTP clients also count in the metrics of connections and commands.',
+    labels: ['status'],
+    read: ({ info }) => [...info.httpResponses].map(([status, count]) => [{ status: String(status) }, count]),
+  },
   torc_tls_handshakes_failed_total: {
     help: 'Failed TLS handshakes with clients. The log event handshake-failed gives the reason.',
     read: ({ info }) => info.failedHandshakes(),

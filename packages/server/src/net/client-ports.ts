@@ -34,15 +34,18 @@ export interface ClientPortOptions {
   readonly tlsConnectionRate?: number | undefined;
 }
 
-export interface ClientTaker {
-  /** The number of additional connections that the server can accept. */
-  room(): number;
+export interface SocketTaker {
   take(socket: Socket): void;
   /**
    * Rejects a connection that exceeds the connection limit or has waited too long for admission. `canBeTold` says
    * whether an error reply can be sent first, which is possible only without TLS.
    */
   refuse(socket: Socket, canBeTold: boolean): void;
+}
+
+export interface ClientTaker extends SocketTaker {
+  /** The number of additional connections that the server can accept. */
+  room(): number;
 }
 
 export class ClientPorts {
@@ -71,7 +74,7 @@ export class ClientPorts {
   async listen(): Promise<{ readonly port: number; readonly tlsPort: number | undefined }> {
     const { port, tls, connectionRate = DEFAULT_CONNECTION_RATE } = this.#options;
     try {
-      const tlsPort = tls && (await this.#listenTls(tls));
+      const tlsPort = tls && (await this.#listenTls(tls, this.#taker));
       if (tlsPort === port) return { port, tlsPort };
       const admit = (socket: Socket): void => this.#taker.take(readInPlace(socket));
       const refuse = (socket: Socket): void => this.#taker.refuse(readInPlace(socket), true);
@@ -80,6 +83,17 @@ export class ClientPorts {
       void this.close();
       throw error;
     }
+  }
+
+  /**
+   * Opens a further port, which uses TLS if the node has a TLS port. Returns the bound port, or rejects with the system
+   * error.
+   */
+  listenAlso(port: number, taker: SocketTaker): Promise<number> {
+    const { tls, connectionRate = DEFAULT_CONNECTION_RATE } = this.#options;
+    if (tls !== undefined) return this.#listenTls({ ...tls, port }, taker);
+    const admit = (socket: Socket): void => taker.take(socket.resume());
+    return this.#open(port, connectionRate, admit, (socket) => taker.refuse(socket.resume(), true));
   }
 
   /**
@@ -98,7 +112,7 @@ export class ClientPorts {
     await Promise.all(this.#listeners.map((one) => one.close()));
   }
 
-  #listenTls({ port, certificates, authClients, failed }: ClientTls): Promise<number> {
+  #listenTls({ port, certificates, authClients, failed }: ClientTls, taker: SocketTaker): Promise<number> {
     const acceptor = new TlsAcceptor(certificates, authClients, 'clients');
     const admit = async (socket: Socket): Promise<void> => {
       const client = socket.remoteAddress ?? '';
@@ -112,10 +126,10 @@ export class ClientPorts {
         return failed(client, outcome.problem);
       }
       if (outcome.hasCertificate) this.authenticated(client);
-      this.#taker.take(outcome.socket);
+      taker.take(outcome.socket);
     };
     const { tlsConnectionRate = DEFAULT_TLS_CONNECTION_RATE } = this.#options;
-    const refuse = (socket: Socket): void => this.#taker.refuse(socket, false);
+    const refuse = (socket: Socket): void => taker.refuse(socket, false);
     return this.#open(port, tlsConnectionRate, (socket) => void admit(socket), refuse);
   }
 

@@ -1,5 +1,5 @@
 /** The remote and local addresses of a client connection. A closed socket may have neither. */
-import type { Socket } from 'node:net';
+import type { SocketAddresses } from './client-socket.ts';
 import { type Endpoint, endpointText } from './endpoint.ts';
 
 /** The local address and port that a client connected to. */
@@ -7,15 +7,15 @@ export interface Arrival extends Endpoint {
   readonly isTls: boolean;
 }
 
-export function addressOf({ remoteAddress = '', remotePort = 0 }: Socket): string {
+export function addressOf({ remoteAddress = '', remotePort = 0 }: SocketAddresses): string {
   return endpointText({ host: remoteAddress, port: remotePort });
 }
 
-export function localAddressOf({ localAddress = '', localPort = 0 }: Socket): string {
+export function localAddressOf({ localAddress = '', localPort = 0 }: SocketAddresses): string {
   return endpointText({ host: localAddress, port: localPort });
 }
 
-export function arrivalOf(socket: Socket | undefined, otherwise: Endpoint): Arrival {
+export function arrivalOf(socket: SocketAddresses | undefined, otherwise: Endpoint): Arrival {
   const { localAddress: host = otherwise.host, localPort: port = otherwise.port } = socket ?? {};
   return { host, port, isTls: socket !== undefined && 'encrypted' in socket };
 }

@@ -6,7 +6,7 @@
  * go through the stream.
  */
 import { writeSync } from 'node:fs';
-import type { Socket } from 'node:net';
+import type { ClientSocket } from './client-socket.ts';
 
 interface Internals {
   readonly _handle?: { readonly fd?: number } | null;
@@ -18,7 +18,7 @@ interface Internals {
  * Writes up to `length` bytes directly to the socket's file descriptor, and returns how many the kernel accepted. The
  * caller must write the rest through the Node.js stream.
  */
-export function writeNow(socket: Socket, bytes: Uint8Array, length: number): number {
+export function writeNow(socket: ClientSocket, bytes: Uint8Array, length: number): number {
   const { _handle: handle, encrypted } = socket as Internals;
   const fd = handle?.fd ?? -1;
   if (fd < 0 || encrypted === true || socket.writableLength > 0 || socket.writableNeedDrain) return 0;

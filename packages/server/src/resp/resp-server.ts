@@ -29,13 +29,15 @@ import { OpenSnapshots } from '../backup/open-snapshots.ts';
 import { PageBuilds } from '../backup/page-builds.ts';
 import { Saves } from '../directory/saves.ts';
 import { ClientPorts } from '../net/client-ports.ts';
+import type { ClientSocket } from '../net/client-socket.ts';
 import { addressOf, arrivalOf, localAddressOf } from '../net/socket-addresses.ts';
 import { daysLeft } from '../tls/expiry.ts';
+import type { ClientProtocol } from './client-protocol.ts';
 import { Connection } from './connection.ts';
 import type { ConnectionHost } from './connection/connection-host.ts';
 import { DeferredFlushes } from './connection/deferred-flushes.ts';
 import { endSlowly } from './connection/end-slowly.ts';
-import { HeldMemory } from './connection/held-memory.ts';
+import { type BufferHolder, HeldMemory } from './connection/held-memory.ts';
 import { LatencyBudget } from './connection/late-commands.ts';
 import { TurnQueue } from './connection/turn-queue.ts';
 import { Inboxes } from './pubsub/inboxes.ts';
@@ -58,6 +60,7 @@ const MEMORY_SAMPLE_MS = 1000;
  * This is the maximum number of such extra sockets.
  */
 const MAX_TOLD = 16;
+const TOO_MANY_CLIENTS = '-ERR max number of clients reached\r\n';
 
 /**
  * The next three constants limit the total buffer memory of all connections. The limit for input buffers is half of the
@@ -86,8 +89,8 @@ export class RespServer implements NodeListener, ConnectionHost {
   readonly node: TorcNode;
   readonly limits: RespLimits;
   readonly inputBuffers: BufferPool = new BufferPool(IDLE_INPUT_BYTES);
-  readonly unfinished: HeldMemory<Connection>;
-  readonly unsent: HeldMemory<Connection> = new HeldMemory(MAX_UNSENT_BYTES, (one) => one.dropOutput());
+  readonly unfinished: HeldMemory<BufferHolder>;
+  readonly unsent: HeldMemory<BufferHolder> = new HeldMemory(MAX_UNSENT_BYTES, (one) => one.dropOutput());
   readonly inboxes: Inboxes;
   readonly info: ServerInfo;
   readonly deferred: DeferredFlushes;
@@ -149,7 +152,7 @@ export class RespServer implements NodeListener, ConnectionHost {
     this.ports = new ClientPorts(clock, options, {
       room: () => Math.min(options.maxConnections, this.#fileRoom()) - this.#connections.size,
       take: (socket) => this.accept(this.#counted(socket)),
-      refuse: (socket, canBeTold) => this.#refuse(this.#counted(socket), canBeTold),
+      refuse: (socket, canBeTold) => this.#refuse(this.#counted(socket), canBeTold ? TOO_MANY_CLIENTS : undefined),
     });
     this.info = this.#newInfo();
     this.info.access.clients = this.info;
@@ -239,6 +242,17 @@ export class RespServer implements NodeListener, ConnectionHost {
     Object.assign(this.info, bound);
     this.#memorySampler = setInterval(() => this.info.usedBytes(), MEMORY_SAMPLE_MS).unref();
     return bound.port;
+  }
+
+  /** Like `listen`, for another protocol. Its clients share the limits and the TLS settings of RESP clients. */
+  listenFor(protocol: ClientProtocol, port: number): Promise<number> {
+    return this.ports.listenAlso(port, {
+      take: (socket) => {
+        if (this.#isFull()) this.#refuse(this.#counted(socket), protocol.refusal);
+        else protocol.serve(this.#counted(socket), (link) => this.#connect(link));
+      },
+      refuse: (socket, canBeTold) => this.#refuse(this.#counted(socket), canBeTold ? protocol.refusal : undefined),
+    });
   }
 
   /**
@@ -385,20 +399,29 @@ export class RespServer implements NodeListener, ConnectionHost {
 
   /** Accepts a connection. Tests also call this with fake sockets. */
   accept(socket: Socket): void {
-    const isFull = this.#connections.size >= Math.min(this.#options.maxConnections, this.#fileRoom());
-    if (isFull) return this.#refuse(socket, true);
+    if (this.#isFull()) this.#refuse(socket, TOO_MANY_CLIENTS);
+    else this.#connect(socket);
+  }
+
+  #isFull(): boolean {
+    return this.#connections.size >= Math.min(this.#options.maxConnections, this.#fileRoom());
+  }
+
+  #connect(socket: ClientSocket): Connection {
     this.info.totalConnections += 1;
     const connection = new Connection(this, socket, this.info.totalConnections);
     this.#connections.set(connection.session.id, connection);
+    return connection;
   }
 
-  #refuse(socket: Socket, canBeTold: boolean): void {
+  #refuse(socket: Socket, reply: string | undefined): void {
     this.info.refusedConnections += 1;
     // Close the rejected socket without an error reply if it uses TLS, or if too many sockets are open. Sending the
     // reply keeps a file descriptor in use until the socket closes.
-    if (!canBeTold || this.#open + this.ports.waiting > this.#fileRoom() + MAX_TOLD) return void socket.destroy();
+    const isCrowded = this.#open + this.ports.waiting > this.#fileRoom() + MAX_TOLD;
+    if (reply === undefined || isCrowded) return void socket.destroy();
     socket.on('error', () => socket.destroy());
-    socket.write('-ERR max number of clients reached\r\n');
+    socket.write(reply);
     endSlowly(socket);
   }
 

@@ -79,10 +79,11 @@ export class Place {
     return Number(ready.exec(running.output)?.[1]);
   }
 
-  /** Starts a ring of three nodes, and returns the first node's port. */
-  async ring(): Promise<number> {
+  /** Starts a ring of three nodes, and returns the first node's port. `args` are passed to `torc dev`. */
+  async ring(...args: readonly string[]): Promise<number> {
     const port = await freeRow(3);
-    await this.start(/^torc cluster ready/m, 'dev', '--port', String(port), '--data', join(this.folder, 'ring'));
+    const data = join(this.folder, 'ring');
+    await this.start(/^torc cluster ready/m, 'dev', '--port', String(port), '--data', data, ...args);
     return port;
   }
 

@@ -100,6 +100,7 @@ export const client: AdminContainer = {
       },
     },
     reply: {
+      needsConnection: true,
       since: '3.2.0',
       summary: 'Turns replies on or off, or skips the next one.',
       syntax: '<ON | OFF | SKIP>',
@@ -115,6 +116,7 @@ export const client: AdminContainer = {
       },
     },
     setinfo: {
+      needsConnection: true,
       since: '7.2.0',
       summary: 'Sets the name or the version of the client library.',
       syntax: '<LIB-NAME libname | LIB-VER libver>',
@@ -132,6 +134,7 @@ export const client: AdminContainer = {
       },
     },
     setname: {
+      needsConnection: true,
       since: '2.6.9',
       summary: 'Sets the name of the connection; an empty name removes it.',
       syntax: 'connection-name',
@@ -182,5 +185,6 @@ function connectionSwitch(field: 'noEvict' | 'noTouch', since: string, summary: 
     call.session[field] = on;
     call.reply.ok();
   };
-  return { flags: ['admin', 'noscript', 'loading', 'stale'], since, summary, syntax: '<ON | OFF>', run };
+  const flags = ['admin', 'noscript', 'loading', 'stale'] as const;
+  return { flags, since, summary, syntax: '<ON | OFF>', needsConnection: true, run };
 }

@@ -21,6 +21,7 @@ interface Greeting {
 
 const hello: AdminRow = {
   name: 'hello',
+  needsConnection: true,
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
   since: '6.0.0',
   comesAfterAll: true,
@@ -89,6 +90,7 @@ function describe({ reply, ringHost, session: { id } }: AdminCall): void {
 
 const auth: AdminRow = {
   name: 'auth',
+  needsConnection: true,
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
   since: '1.0.0',
   comesAfterAll: true,
@@ -132,6 +134,7 @@ function hasNoUsers({ server }: AdminCall): boolean {
 
 const reset: AdminRow = {
   name: 'reset',
+  needsConnection: true,
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
   since: '6.2.0',
   summary: 'Resets the connection: transaction, subscriptions, user, database, protocol and name.',

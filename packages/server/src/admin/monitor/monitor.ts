@@ -4,6 +4,7 @@ import type { AdminRow } from '../server-info.ts';
 
 export const monitor: AdminRow = {
   name: 'monitor',
+  needsConnection: true,
   flags: ['admin', 'noscript', 'loading', 'stale'],
   since: '1.0.0',
   summary: 'Streams the commands that clients send to this node, without passwords, until RESET.',

@@ -20,6 +20,7 @@ export const SUBSCRIBE_ROWS: readonly AdminRow[] = FAMILIES.flatMap(({ kind, pre
     // Messages may overtake replies that are pending at other nodes, but they must not overtake a confirmation.
     comesAfterAll: true,
     runsWhileSubscribed: true,
+    needsConnection: true,
   } as const;
   return [
     {

@@ -8,7 +8,7 @@ import type { ServerInfo } from '../../admin/server-info.ts';
 import type { Connection } from '../connection.ts';
 import type { Inboxes } from '../pubsub/inboxes.ts';
 import type { DeferredFlushes } from './deferred-flushes.ts';
-import type { HeldMemory } from './held-memory.ts';
+import type { BufferHolder, HeldMemory } from './held-memory.ts';
 import type { LatencyBudget } from './late-commands.ts';
 
 export interface ConnectionHost {
@@ -20,8 +20,8 @@ export interface ConnectionHost {
    * The memory that all connections use for incomplete commands and transactions. `unsent` likewise tracks the memory
    * of unread replies.
    */
-  readonly unfinished: HeldMemory<Connection>;
-  readonly unsent: HeldMemory<Connection>;
+  readonly unfinished: HeldMemory<BufferHolder>;
+  readonly unsent: HeldMemory<BufferHolder>;
   readonly inboxes: Inboxes;
   /** Maximum bytes of commands that one connection buffers while its replies are unread. */
   readonly mostWaitingBytes: number;

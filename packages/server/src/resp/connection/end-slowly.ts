@@ -1,10 +1,10 @@
 /** Closes our side of a connection, and discards further input for a limited time. */
-import type { Socket } from 'node:net';
+import type { ClientSocket } from '../../net/client-socket.ts';
 
 /** How long a client may take to close its side after we closed ours. */
 const LINGER_MS = 5000;
 
-export function endSlowly(socket: Socket): void {
+export function endSlowly(socket: ClientSocket): void {
   socket.end();
   const linger = setTimeout(() => socket.destroy(), LINGER_MS).unref();
   socket.once('close', () => clearTimeout(linger));

@@ -16,6 +16,12 @@ export interface Holder {
   readonly session: { readonly noEvict: boolean };
 }
 
+/** A holder of both input and output buffers. `dropOutput` returns false if there was nothing to free. */
+export interface BufferHolder extends Holder {
+  dropInput(): void;
+  dropOutput(): boolean;
+}
+
 /** A connection that holds at most this much is never evicted. */
 export const SMALL_HELD_BYTES: number = 16 * 1024;
 

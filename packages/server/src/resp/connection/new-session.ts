@@ -1,15 +1,20 @@
 /** Creates the session of a new connection, with the node's default consistency levels. */
-import type { Socket } from 'node:net';
 import { Session } from '@torc/commands/session';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { ServerInfo } from '../../admin/server-info.ts';
+import type { ClientSocket } from '../../net/client-socket.ts';
 import { addressOf } from '../../net/socket-addresses.ts';
 
-export function newSession(reply: ReplyBuffer, id: number, socket: Socket, { clock, ringHost }: ServerInfo): Session {
+export function newSession(reply: ReplyBuffer, id: number, socket: ClientSocket, info: ServerInfo): Session {
   const session = new Session(reply, id, () => addressOf(socket));
-  session.openedMs = clock.monotonicMs();
+  session.openedMs = info.clock.monotonicMs();
   session.lastInputMs = session.openedMs;
+  useDefaultLevels(session, info);
+  return session;
+}
+
+export function useDefaultLevels(session: Session, { ringHost }: ServerInfo): void {
   session.readLevel = ringHost?.ring.options.readLevel ?? 'quorum';
   session.writeLevel = ringHost?.ring.options.writeLevel ?? 'quorum';
-  return session;
+  session.isReadLevelExplicit = false;
 }

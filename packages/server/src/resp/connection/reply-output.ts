@@ -3,16 +3,16 @@
  * socket, and tracks backpressure. The messages that the connection has published are held and released together with
  * their replies. The messages that it receives as a subscriber come from its inbox.
  */
-import type { Socket } from 'node:net';
 import { CommitQueue } from '@torc/node/pubsub/commit-queue';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import type { ClientSocket } from '../../net/client-socket.ts';
 import { writeNow } from '../../net/write-now.ts';
 import type { Connection } from '../connection.ts';
 import { abandonedReply } from '@torc/commands/errors';
 import type { Inbox, InboxOutput } from '../pubsub/inbox.ts';
 import type { ConnectionHost } from './connection-host.ts';
-import { HeldShare } from './held-memory.ts';
+import { type BufferHolder, HeldShare } from './held-memory.ts';
 import { HeldReplies } from './held-replies.ts';
 
 const DISK_FULL = 'DISKFULL the disk is full: nothing was written; reads and deletes still work';
@@ -35,14 +35,14 @@ export class ReplyOutput implements InboxOutput {
   /** Present once the connection has subscribed. */
   inbox: Inbox | undefined;
   readonly #host: ConnectionHost;
-  readonly #socket: Socket;
+  readonly #socket: ClientSocket;
   readonly #connection: Connection;
-  readonly #unsent: HeldShare<Connection>;
+  readonly #unsent: HeldShare<BufferHolder>;
   #published: CommitQueue | undefined;
   /** The part of the socket's queue that the inbox accounts for. */
   #sharedBytes = 0;
 
-  constructor(host: ConnectionHost, socket: Socket, connection: Connection) {
+  constructor(host: ConnectionHost, socket: ClientSocket, connection: Connection) {
     this.#host = host;
     this.#socket = socket;
     this.#connection = connection;

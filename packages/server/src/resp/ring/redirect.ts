@@ -19,7 +19,7 @@ import type { Departure } from './departure.ts';
 export function movedReply(call: AdminCall, command: Command, departure: Departure): string | undefined {
   const { args, db, ringHost: host } = call;
   const isForAll = host?.redirect === 'moved';
-  if (host === undefined || (!isForAll && !isNodeRedis(call.session))) return undefined;
+  if (host === undefined || call.session.isHttp || (!isForAll && !isNodeRedis(call.session))) return undefined;
   const { ring, leaders } = host;
   const [keyAt = 0] = keyArguments(command, args);
   const position = positionOf(args.bytes, args.starts[keyAt] as number, args.ends[keyAt] as number);

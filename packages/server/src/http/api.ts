@@ -1,0 +1,29 @@
+/** The documented routes, and the OpenAPI document that is generated from them. */
+import type { CommandTable } from '@torc/commands/table/command-table';
+import { addCommandRoutes } from './commands/command-routes.ts';
+import type { HttpApp } from './context.ts';
+import { addKeyRoutes } from './keys/key-routes.ts';
+import { addScanRoute } from './keys/scan-route.ts';
+import { jsonResponse } from './responses.ts';
+import { describeErrors } from './route.ts';
+
+export function addApi(app: HttpApp, table: CommandTable, version: string): void {
+  addKeyRoutes(app);
+  addScanRoute(app);
+  addCommandRoutes(app, table);
+  describeErrors(app);
+  app.openAPIRegistry.registerComponent('securitySchemes', 'basic', { type: 'http', scheme: 'basic' });
+  app.openAPIRegistry.registerComponent('securitySchemes', 'bearer', {
+    type: 'http',
+    scheme: 'bearer',
+    description: '`user:password`, or only the password of the user `default`.',
+  });
+  const head = {
+    openapi: '3.1.0',
+    info: { title: 'Torc', version, description: 'Keys as resources, and any command in the REST form of Upstash.' },
+    // The empty requirement is for nodes that need no password.
+    security: [{ bearer: [] }, { basic: [] }, {}],
+  };
+  let json: string | undefined;
+  app.get('/openapi.json', () => jsonResponse((json ??= JSON.stringify(app.getOpenAPI31Document(head)))));
+}

@@ -1,0 +1,19 @@
+/** The types that all routes share. */
+import type { OpenAPIHono } from '@hono/zod-openapi';
+import type { ServerInfo } from '../admin/server-info.ts';
+import type { Observed } from '../metrics/observation.ts';
+import type { Exchange } from './exchange.ts';
+
+export interface HttpEnv {
+  readonly Bindings: Exchange;
+}
+
+export type HttpApp = OpenAPIHono<HttpEnv>;
+
+/** The node, as routes see it. A standalone node may become a member, so `observed.ring` must be read on each use. */
+export interface HttpContext {
+  readonly info: ServerInfo;
+  readonly observed: Observed;
+  /** Aborts when the node stops. */
+  readonly closing: AbortSignal;
+}

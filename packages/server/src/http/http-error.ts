@@ -1,0 +1,79 @@
+/** The errors of the HTTP interface, and the one table that gives each error code its status. */
+import type { ErrorReply } from '@torc/wire/resp/reply';
+
+/** Most codes are those of RESP error replies. A code that is not listed, such as one that a script chose, is a 400. */
+export const STATUS_OF_CODE = {
+  ERR: 400,
+  CROSSSLOT: 400,
+  EXECABORT: 400,
+  LEVEL: 400,
+  NOSCRIPT: 400,
+  NOAUTH: 401,
+  WRONGPASS: 401,
+  NOPERM: 403,
+  ORIGIN: 403,
+  HOST: 403,
+  NOTFOUND: 404,
+  METHOD: 405,
+  SLOWREQUEST: 408,
+  WRONGTYPE: 409,
+  SIBLINGS: 409,
+  BUSYKEY: 409,
+  PRECONDITION: 412,
+  TOOLARGE: 413,
+  HEADERS: 431,
+  INTERNAL: 500,
+  DAMAGED: 500,
+  IOERR: 500,
+  STOPPED: 500,
+  UNAVAILABLE: 503,
+  TIMEOUT: 503,
+  OVERLOADED: 503,
+  OOM: 503,
+  BUSY: 503,
+  UNKNOWN: 504,
+  DISKFULL: 507,
+} as const;
+
+export type ErrorCode = keyof typeof STATUS_OF_CODE;
+
+const STATUSES: ReadonlyMap<string, number> = new Map(Object.entries(STATUS_OF_CODE));
+
+/** The JSON form of all errors. `error` begins with the code, as the text of a RESP error does. */
+export interface ErrorFields {
+  readonly error: string;
+  readonly code: string;
+}
+
+export class HttpError extends Error {
+  override readonly name = 'HttpError';
+  #code: string;
+
+  constructor(code: ErrorCode, detail: string) {
+    super(`${code} ${detail}`);
+    this.#code = code;
+  }
+
+  static from(reply: ErrorReply): HttpError {
+    const error = new HttpError('ERR', '');
+    ({ error: error.message, code: error.#code } = errorFields(reply));
+    return error;
+  }
+
+  get code(): string {
+    return this.#code;
+  }
+
+  get status(): number {
+    return STATUSES.get(this.#code) ?? STATUS_OF_CODE.ERR;
+  }
+
+  toJSON(): ErrorFields {
+    return { error: this.message, code: this.#code };
+  }
+}
+
+export function errorFields({ text, code }: ErrorReply): ErrorFields {
+  // The reply decoder returns a line as one character per byte.
+  return { error: Buffer.from(text, 'latin1').toString(), code: Buffer.from(code, 'latin1').toString() };
+}

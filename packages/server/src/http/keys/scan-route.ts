@@ -1,0 +1,73 @@
+/** The resource `/v1/keys`: the keys of a database, page by page. */
+import { z } from '@hono/zod-openapi';
+import { MAX_COUNT } from '@torc/commands/keys/scan';
+import type { HttpApp } from '../context.ts';
+import type { Exchange } from '../exchange.ts';
+import { DB, LEVEL, numeric, parseQuery } from '../parameters.ts';
+import { jsonResponse } from '../responses.ts';
+import { addRoute, type Route } from '../route.ts';
+import { KEYS_PATH, pathOfKey } from './key-path.ts';
+
+const DEFAULT_COUNT = 100;
+
+const QUERY = z.strictObject({
+  db: DB.optional(),
+  level: LEVEL.optional(),
+  cursor: z
+    .string()
+    .regex(/^[0-9]{1,16}$/)
+    .optional()
+    .meta({ description: 'The cursor of the previous page.' }),
+  match: z.string().optional().meta({ description: 'A pattern, as for `SCAN`.', example: 'greet*' }),
+  type: z
+    .enum(['string', 'hash', 'list', 'set', 'zset', 'stream'])
+    .optional()
+    .meta({ description: 'Lists only keys of this type.', example: 'string' }),
+  count: numeric(z.int().min(1).max(MAX_COUNT))
+    .optional()
+    .meta({ description: `About how many keys to examine. Default: ${DEFAULT_COUNT}.`, example: 1000 }),
+});
+
+const PAGE = z.object({
+  keys: z.array(
+    z.object({
+      key: z.string().meta({ description: 'The key as text, with U+FFFD for bytes that are not UTF-8.' }),
+      path: z.string().meta({ description: 'The path and query that address exactly this key.' }),
+    }),
+  ),
+  cursor: z.string().nullable(),
+});
+
+const SCAN: Route = {
+  method: 'get',
+  path: KEYS_PATH,
+  operationId: 'scanKeys',
+  summary: 'Lists a page of keys.',
+  description: 'Runs `SCAN`.',
+  request: { query: QUERY },
+  responses: {
+    200: {
+      description:
+        'The `keys`, each with its `path`, and a `cursor`, which is null on the last page. Pages may be empty.',
+      content: { 'application/json': { schema: PAGE } },
+    },
+  },
+};
+
+export function addScanRoute(app: HttpApp): void {
+  addRoute(app, SCAN, scanKeys);
+}
+
+async function scanKeys(exchange: Exchange): Promise<Response> {
+  const caller = await exchange.authenticate();
+  const { cursor = '0', match = '*', type, count = DEFAULT_COUNT, db = 0, level } = parseQuery(QUERY, exchange.query);
+  const filter = ['MATCH', Buffer.from(match, 'latin1'), ...(type === undefined ? [] : ['TYPE', type])];
+  const reply = await caller.run(['SCAN', cursor, 'COUNT', String(count), ...filter], { db, level });
+  const [nextBytes, keys] = reply as readonly [Uint8Array, readonly Uint8Array[]];
+  const next = Buffer.from(nextBytes).toString();
+  const page: z.infer<typeof PAGE> = {
+    keys: keys.map((bytes) => Buffer.from(bytes)).map((key) => ({ key: key.toString(), path: pathOfKey(key, db) })),
+    cursor: next === '0' ? null : next,
+  };
+  return jsonResponse(JSON.stringify(page));
+}

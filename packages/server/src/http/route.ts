@@ -1,0 +1,47 @@
+/** Declares a route once, for both the router and the OpenAPI document. */
+import { type RouteConfig, z } from '@hono/zod-openapi';
+import type { HttpApp } from './context.ts';
+import type { Exchange } from './exchange.ts';
+import { STATUS_OF_CODE } from './http-error.ts';
+
+/** Its `responses` list only successes. The errors are the same for all routes. */
+export type Route = RouteConfig;
+
+export type Handler = (exchange: Exchange) => Promise<Response>;
+
+const ERROR = z
+  .object({
+    error: z.string().meta({ description: 'The code, followed by a message.' }),
+    code: z.string().meta({ description: 'The error code, as in RESP.' }),
+  })
+  .openapi('Error');
+
+/**
+ * Handlers validate their input themselves, with the schemas of the route. The framework's validators decode keys as
+ * UTF-8, read bodies before authentication, and cost more than the rest of a GET.
+ */
+export function addRoute(app: HttpApp, route: Route, handler: Handler): void {
+  const errors = Object.fromEntries(errorStatuses().map((status) => [status, errorRef(status)]));
+  app.openAPIRegistry.registerPath({ ...route, responses: { ...route.responses, ...errors } });
+  app.on(route.method, route.path.replaceAll(/\{(\w+)\}/g, ':$1'), ({ env }) => handler(env));
+}
+
+/** Adds the error responses, to which all routes refer, to the document. */
+export function describeErrors({ openAPIRegistry }: HttpApp): void {
+  openAPIRegistry.register('Error', ERROR);
+  for (const status of errorStatuses()) {
+    const codes = Object.entries(STATUS_OF_CODE).flatMap(([code, one]) => (one === status ? [code] : []));
+    openAPIRegistry.registerComponent('responses', `Error${status}`, {
+      description: `${codes.join(', ')}${status === STATUS_OF_CODE.ERR ? ', or any other code' : ''}`,
+      content: { 'application/json': { schema: { $ref: '#/components/schemas/Error' } } },
+    });
+  }
+}
+
+function errorStatuses(): number[] {
+  return [...new Set(Object.values(STATUS_OF_CODE))];
+}
+
+function errorRef(status: number): { $ref: string } {
+  return { $ref: `#/components/responses/Error${status}` };
+}
