@@ -7,11 +7,15 @@ export interface Answered {
   readonly text: string;
 }
 
-/** Sends a request to the metrics server whose address the process printed. */
+/** The `host:port` of the metrics server, as the process printed it. */
+export function metricsAddress(torc: TorcProcess): string {
+  const address = /^torc metrics http:\/\/(\S+)\/metrics$/m.exec(torc.output)?.[1];
+  if (address === undefined) throw new Error(`the process did not print its metrics address:\n${torc.output}`);
+  return address;
+}
+
 export async function askMetricsServer(torc: TorcProcess, path: string, method: string = 'GET'): Promise<Answered> {
-  const base = /^torc metrics (http:\S+)\/metrics$/m.exec(torc.output)?.[1];
-  if (base === undefined) throw new Error(`the process did not print its metrics address:\n${torc.output}`);
-  const response = await fetch(`${base}${path}`, { method });
+  const response = await fetch(`http://${metricsAddress(torc)}${path}`, { method });
   return { status: response.status, text: await response.text() };
 }
 
