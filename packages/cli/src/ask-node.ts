@@ -1,8 +1,9 @@
 /** Sends one command to a running node over RESP, and turns connection failures into messages for the user. */
-import { readClock, type ClockReading } from '@torc/base/clock-reading';
+import { readClock } from '@torc/base/clock-reading';
 import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/connection/pipeline';
 import { addressOf } from '@torc/client/connection/redis-url';
 import { isDenial, setupOf, type Credentials } from '@torc/client/connection/setup';
+import type { AskedStatus } from '@torc/server/health/cluster-view';
 import { AskError } from '@torc/server/net/ask-server';
 import type { Status } from '@torc/server/status';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
@@ -17,11 +18,6 @@ export interface Asked {
   readonly port: number;
   readonly db?: number;
   readonly credentials: Credentials;
-}
-
-export interface AskedStatus extends Status {
-  /** The node's clock compared with the caller's. Absent if the node runs an older release. */
-  readonly clock?: ClockReading;
 }
 
 export async function askStatus({ host, port, credentials }: Asked): Promise<AskedStatus> {

@@ -1,4 +1,7 @@
 /** Renders text tables with columns sized to fit, right-aligned numbers, and no trailing spaces. */
+import { countText, sizeText } from '@torc/base/quantity-text';
+
+export { countText, sizeText };
 
 /** A number, or a text marked by `figure`, aligns its column to the right. `undefined` is shown as a dash. */
 export type Cell = string | number | { readonly figure: string } | undefined;
@@ -25,22 +28,4 @@ export function renderTable(rows: readonly TableRow[]): string {
   });
   const lines = (columns[0] ?? []).map((_, at) => columns.map((column) => column[at]).join('  '));
   return lines.map((line) => `${line.trimEnd()}\n`).join('');
-}
-
-const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
-
-/** Formats a byte count with a binary unit and about three significant digits. */
-export function sizeText(bytes: number): string {
-  let value = bytes;
-  let unit = 0;
-  while (value >= 1024 && unit < UNITS.length - 1) {
-    value /= 1024;
-    unit += 1;
-  }
-  return `${unit === 0 || value >= 100 ? value.toFixed(0) : value.toFixed(1)} ${UNITS[unit] as string}`;
-}
-
-/** Formats a count with its noun: "1 table", "2 tables", "no tables". */
-export function countText(count: number, name: string): string {
-  return `${count === 0 ? 'no' : count.toLocaleString('en')} ${name}${count === 1 ? '' : 's'}`;
 }

@@ -3,7 +3,7 @@
  * redrawn in place; anything else gets a plain line every few seconds. Standard output stays free for the result.
  */
 import process from 'node:process';
-import { durationText } from './duration-text.ts';
+import { durationText } from '@torc/base/quantity-text';
 import { sizeText } from './table.ts';
 
 export interface WorkState {

@@ -6,6 +6,7 @@ import {
   SIGNALS,
   signalText,
 } from '@torc/server/autoscale/autoscale-settings';
+import { verdictText } from '@torc/server/autoscale/verdict-text';
 import { figure, renderTable } from '../table.ts';
 
 export function decisionLine(record: DecisionRecord): string {
@@ -26,12 +27,6 @@ export function decisionsTable(records: readonly DecisionRecord[]): string {
     DECISION: verdictText(record),
   }));
   return renderTable(rows);
-}
-
-export function verdictText({ action, node, outcome, problem, text }: DecisionRecord): string {
-  const deed = node === undefined ? action : `${action} ${node}`;
-  if (outcome === 'refused') return `cannot ${deed}: ${problem}`;
-  return outcome === 'advised' ? `would ${action} a node: ${text}` : `${deed}: ${text}`;
 }
 
 export function policyText({ grow, maxNodes, minNodes, shrink }: Policy): string {

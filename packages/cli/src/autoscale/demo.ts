@@ -5,12 +5,12 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DecisionRecord } from '@torc/server/autoscale/autoscale-settings';
+import { verdictText } from '@torc/server/autoscale/verdict-text';
 import type { Asked } from '../ask-node.ts';
 import { connectTo, FAILED } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { askRunner } from './ask-autoscaler.ts';
 import { CheckedLoad } from './checked-load.ts';
-import { verdictText } from './decision-text.ts';
 import { DEMO_NODES, DemoRing } from './demo-ring.ts';
 
 const PHASES = [

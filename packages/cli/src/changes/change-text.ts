@@ -1,16 +1,12 @@
 /** Formats membership changes: a progress line, the table of `torc moves`, and the log of one change. */
+import { orderText } from '@torc/server/join/order-text';
 import type { ChangeStatus } from '@torc/server/status';
+import { durationText } from '@torc/base/quantity-text';
 import { barOf } from '../convergence/progress.ts';
-import { durationText } from '../duration-text.ts';
 import { countText, figure, renderTable, sizeText } from '../table.ts';
 
 export function isOpen({ state }: ChangeStatus): boolean {
   return state !== 'done' && state !== 'cancelled';
-}
-
-/** The change in command-line form, such as `add n4`. */
-export function orderText({ kind, node, replacement, weight }: ChangeStatus): string {
-  return [kind, node, replacement, weight].filter((word) => word !== null).join(' ');
 }
 
 export function progressText(change: ChangeStatus): string {

@@ -2,7 +2,7 @@
  * Formats the plan of a change: transfers between nodes, each member before and after, estimated duration, warnings.
  */
 import type { TimedPlan } from '@torc/server/status';
-import { durationText } from '../duration-text.ts';
+import { durationText } from '@torc/base/quantity-text';
 import { countText, figure, renderTable, sizeCell, sizeText } from '../table.ts';
 import { paint } from '../terminal.ts';
 import { timeText } from './change-text.ts';

@@ -2,6 +2,7 @@
 import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
+import type { ClusterView } from '@torc/server/health/cluster-view';
 import { ask, askStatus } from '../ask-node.ts';
 import { compareRing } from '../convergence/compare-ring.ts';
 import { comparisonJson, comparisonText } from '../convergence/comparison-text.ts';
@@ -9,7 +10,7 @@ import { barText, progressLine } from '../convergence/progress.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { type ClusterView, viewFrom } from '../ring-text/cluster-view.ts';
+import { viewFrom } from '../ring-text/cluster-view.ts';
 import { countText } from '../table.ts';
 import { teach } from '../teach.ts';
 

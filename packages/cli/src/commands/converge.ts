@@ -3,14 +3,15 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
+import { countOf, hasConverged, type Pending, pendingOf, pendingText } from '@torc/server/health/pending';
+import type { ClusterView } from '@torc/server/health/cluster-view';
 import { askStatus } from '../ask-node.ts';
-import { countOf, hasConverged, type Pending, pendingOf, pendingText } from '../ring-text/pending.ts';
 import { progressLine } from '../convergence/progress.ts';
 import { parseDuration } from '../flags/flag-values.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { type ClusterView, viewFrom } from '../ring-text/cluster-view.ts';
+import { viewFrom } from '../ring-text/cluster-view.ts';
 import { teach } from '../teach.ts';
 
 const LOOK_MS = 200;

@@ -2,13 +2,13 @@
 import process from 'node:process';
 import { Argument, Command } from 'commander';
 import type { DatabaseStatus, Layout } from '@torc/server/status';
+import { closedProblems } from '@torc/server/health/database-text';
 import { askRing } from '../changes/ask-changes.ts';
 import { reportRefusal } from '../changes/run-change.ts';
 import { databases } from '../flags/database-list.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { closedProblems } from '../ring-text/database-text.ts';
 import { figure, renderTable, sizeCell } from '../table.ts';
 import { teach } from '../teach.ts';
 

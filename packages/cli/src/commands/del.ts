@@ -2,8 +2,8 @@
 import process from 'node:process';
 import type { BatchResult } from '@torc/client/api/store';
 import { Command } from 'commander';
+import { jsonBytes, quoted } from '@torc/server/shown-bytes';
 import { addKeyOptions, keyOf, type KeyFlags } from '../flags/data-flags.ts';
-import { jsonBytes, quoted } from '../keys/shown-bytes.ts';
 import { errorLine, FAILED, withStore } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText } from '../table.ts';

@@ -4,13 +4,14 @@ import { Command } from 'commander';
 import { addressOf } from '@torc/client/connection/redis-url';
 import { AskError, replyText } from '@torc/server/net/ask-server';
 import type { HeatReport } from '@torc/server/admin/heat/heat-report';
+import { type ClusterView, withLeaders } from '@torc/server/health/cluster-view';
 import { ask, type Asked, askStatus } from '../ask-node.ts';
 import { wholeIn } from '../flags/flag-values.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 import { heatText, type PlacedClass, ringHeatOf } from '../heat/ring-heat.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { type ClusterView, viewFrom, withLeaders } from '../ring-text/cluster-view.ts';
+import { viewFrom } from '../ring-text/cluster-view.ts';
 import { teach } from '../teach.ts';
 
 const MAX_ROWS = 256;

@@ -2,10 +2,11 @@
 import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
+import { withLeaders } from '@torc/server/health/cluster-view';
 import { askStatus } from '../ask-node.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { viewFrom, withLeaders } from '../ring-text/cluster-view.ts';
+import { viewFrom } from '../ring-text/cluster-view.ts';
 import { balanceOf, ringText } from '../ring-text/ring-text.ts';
 import { teach } from '../teach.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';

@@ -5,11 +5,11 @@ import { Glob } from '@torc/base/glob';
 import { AskError } from '@torc/server/net/ask-server';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { Command, Option } from 'commander';
+import { jsonBytes, printable } from '@torc/server/shown-bytes';
 import { ask } from '../ask-node.ts';
 import { addDataOptions, levelOption, keyOf, type KeyFlags } from '../flags/data-flags.ts';
 import { wholeIn } from '../flags/flag-values.ts';
 import { COLLECTION_READERS } from '../keys/collection-reader.ts';
-import { jsonBytes, printable } from '../keys/shown-bytes.ts';
 import { FAILED, withStore } from '../keys/with-store.ts';
 import { teach } from '../teach.ts';
 

@@ -2,12 +2,13 @@
 import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
+import { aloneProblems, problemsOf } from '@torc/server/health/problems';
+import { pendingOf } from '@torc/server/health/pending';
 import { askStatus } from '../ask-node.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { problemsOf, viewFrom } from '../ring-text/cluster-view.ts';
-import { pendingOf } from '../ring-text/pending.ts';
-import { aloneProblems, aloneText, statusText } from '../ring-text/status-text.ts';
+import { viewFrom } from '../ring-text/cluster-view.ts';
+import { aloneText, statusText } from '../ring-text/status-text.ts';
 import { teach } from '../teach.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 

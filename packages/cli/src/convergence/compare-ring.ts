@@ -7,8 +7,9 @@ import { groupBy } from '@torc/base/group-by';
 import { AskError } from '@torc/server/net/ask-server';
 import type { FollowerReport, PartitionReport } from '@torc/server/convergence';
 import { ErrorReply } from '@torc/wire/resp/reply';
+import { type ClusterView, withLeaders } from '@torc/server/health/cluster-view';
 import { ask, type Asked, askStatus } from '../ask-node.ts';
-import { type ClusterView, viewFrom, withLeaders } from '../ring-text/cluster-view.ts';
+import { viewFrom } from '../ring-text/cluster-view.ts';
 
 /** Timeout for comparing one partition. It equals the time that a leader waits for a follower's Merkle tree. */
 const COMPARE_MS = 3_600_000;

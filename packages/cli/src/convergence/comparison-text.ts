@@ -1,5 +1,5 @@
 /** Formats the results of `torc verify` and `torc repair --wait` as text or JSON. */
-import { jsonBytes, quoted } from '../keys/shown-bytes.ts';
+import { jsonBytes, quoted } from '@torc/server/shown-bytes';
 import { countText } from '../table.ts';
 import type { PartitionResult } from './compare-ring.ts';
 

@@ -4,7 +4,7 @@
 import { groupBy } from '@torc/base/group-by';
 import type { HeatReport } from '@torc/server/admin/heat/heat-report';
 import { classIndexOf, indexInClass } from '@torc/server/status';
-import { jsonBytes, type JsonBytes, quoted } from '../keys/shown-bytes.ts';
+import { jsonBytes, type JsonBytes, quoted } from '@torc/server/shown-bytes';
 import { type Cell, figure, renderTable } from '../table.ts';
 
 export interface PlacedClass {

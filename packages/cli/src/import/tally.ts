@@ -1,5 +1,5 @@
 /** Counts the keys of one pass over the source, and names each problem. The fields of the summary are public. */
-import { type JsonBytes, jsonBytes, quoted } from '../keys/shown-bytes.ts';
+import { type JsonBytes, jsonBytes, quoted } from '@torc/server/shown-bytes';
 import { safeText } from './import-error.ts';
 import type { ImportKey, KeyType } from './key-sink.ts';
 

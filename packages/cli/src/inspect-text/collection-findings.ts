@@ -3,7 +3,7 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { checkStoredCollections } from '@torc/server/directory/check-stored-collections';
 import type { Finding } from '@torc/storage/inspect/findings';
-import { printable } from '../keys/shown-bytes.ts';
+import { printable } from '@torc/server/shown-bytes';
 
 /** Further problems of the same kind are only counted. */
 const MAX_LISTED = 100;

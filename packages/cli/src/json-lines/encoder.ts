@@ -4,7 +4,7 @@
  */
 import { entryIdText } from '@torc/rdb/entry-id';
 import type { ContentEvent, RdbEvent, RdbKey, StreamEntry } from '@torc/rdb/events';
-import { type JsonBytes, jsonBytes } from '../keys/shown-bytes.ts';
+import { type JsonBytes, jsonBytes } from '@torc/server/shown-bytes';
 
 const LONG_VALUE_BYTES = 1024 * 1024;
 

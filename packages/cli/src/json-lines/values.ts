@@ -1,7 +1,7 @@
 /** Validates the values in a parsed JSON line. Each function throws a `CodecError` that names the property. */
 import { CodecError } from '@torc/base/errors';
 import type { EntryId } from '@torc/rdb/events';
-import { quoted } from '../keys/shown-bytes.ts';
+import { quoted } from '@torc/server/shown-bytes';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 

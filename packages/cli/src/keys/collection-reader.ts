@@ -1,6 +1,6 @@
 /** Reads a collection of any size for `torc get`, a page at a time. The pages are not one snapshot. */
 import { TorcError } from '@torc/client/api/errors';
-import { type JsonBytes, jsonBytes } from './shown-bytes.ts';
+import { type JsonBytes, jsonBytes } from '@torc/server/shown-bytes';
 
 type Words = readonly (Uint8Array | string | number)[];
 

@@ -1,8 +1,8 @@
 /** Prints a collection for `torc get` while it is being read, so that it need not fit into memory. */
 import { once } from 'node:events';
 import process from 'node:process';
+import { cellText, quoted } from '@torc/server/shown-bytes';
 import type { CollectionReader, Pages, Send } from './collection-reader.ts';
-import { cellText, quoted } from './shown-bytes.ts';
 
 export interface PrintedCollection {
   readonly key: Uint8Array;

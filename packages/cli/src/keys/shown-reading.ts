@@ -3,7 +3,7 @@
  * values could not be separated again. If other versions exist, a note goes to standard error.
  */
 import type { Reading } from '@torc/client/api/driver';
-import { printable, quoted } from './shown-bytes.ts';
+import { printable, quoted } from '@torc/server/shown-bytes';
 
 export interface Printed {
   readonly out: Uint8Array | string;

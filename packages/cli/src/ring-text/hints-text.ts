@@ -3,9 +3,9 @@
  * handoff).
  */
 import { AskError } from '@torc/server/net/ask-server';
+import type { ClusterView, Ring } from '@torc/server/health/cluster-view';
+import { durationText } from '@torc/base/quantity-text';
 import { countText, figure, renderTable, sizeCell } from '../table.ts';
-import type { ClusterView, Ring } from './cluster-view.ts';
-import { durationText } from '../duration-text.ts';
 
 type Waiting = NonNullable<Ring['hints']>[number];
 

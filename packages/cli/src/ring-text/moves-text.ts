@@ -1,7 +1,7 @@
 /** Notes for `torc status` and `torc ring` on replicas that are being moved or are temporarily held by other nodes. */
+import type { Ring } from '@torc/server/health/cluster-view';
 import { countText } from '../table.ts';
 import { paint } from '../terminal.ts';
-import type { Ring } from './cluster-view.ts';
 
 /**
  * Returns one line for each member whose replicas are temporarily held by other nodes, and one for the moves in

@@ -3,7 +3,7 @@
  * first member listed for the partition at that position. Lower case means that the replica is rebuilding or its node
  * is down.
  */
-import type { Ring } from './cluster-view.ts';
+import type { Ring } from '@torc/server/health/cluster-view';
 
 /** Radius of the circle in characters. A character is about twice as high as it is wide. */
 const RADIUS_ROWS = 9;

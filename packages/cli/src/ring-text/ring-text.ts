@@ -3,9 +3,9 @@
  * rack. The table shows how each member's replica count compares with its fair share.
  */
 import { UNSHARDED_CLASS } from '@torc/server/status';
+import type { Ring } from '@torc/server/health/cluster-view';
 import { figure, renderTable } from '../table.ts';
 import { paint } from '../terminal.ts';
-import type { Ring } from './cluster-view.ts';
 import { moveNotes } from './moves-text.ts';
 import { lettersOf, ringPicture } from './ring-picture.ts';
 

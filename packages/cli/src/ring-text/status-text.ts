@@ -2,15 +2,15 @@
 import { AskError } from '@torc/server/net/ask-server';
 import { endpointText } from '@torc/server/net/endpoint';
 import type { Status } from '@torc/server/status';
+import { certificateCell } from '@torc/server/health/certificate-text';
+import { durationText } from '@torc/base/quantity-text';
+import { countOf, lagOf, pendingOf, pendingText } from '@torc/server/health/pending';
+import { aloneProblems, problemsOf } from '@torc/server/health/problems';
+import type { ClusterView, Ring } from '@torc/server/health/cluster-view';
 import { stateText, timeText } from '../changes/change-text.ts';
 import { countText, figure, renderTable, sizeCell, sizeText } from '../table.ts';
 import { paint } from '../terminal.ts';
-import { certificateCell, certificateProblems } from './certificate-text.ts';
-import { setBackProblem } from './clock-text.ts';
-import { durationText } from '../duration-text.ts';
 import { moveNotes } from './moves-text.ts';
-import { countOf, pendingOf, pendingText } from './pending.ts';
-import { problemsOf, type ClusterView, type Ring } from './cluster-view.ts';
 
 export function statusText(view: ClusterView): string {
   const { ring, places, answers } = view;
@@ -53,27 +53,8 @@ export function aloneText(status: Status): string {
   return `${facts.join('\n')}\n${verdict(aloneProblems(status))}`;
 }
 
-export function aloneProblems(status: Status): string[] {
-  const { engine } = status;
-  return [
-    ...(engine.isDiskFull ? ['the disk is full: free some space; reads and deletes still work'] : []),
-    ...(engine.damagedRanges > 0 ? ['some key ranges are damaged: stop the node and run torc fsck'] : []),
-    ...setBackProblem('the node', status),
-    ...certificateProblems('the node', status),
-  ];
-}
-
-/**
- * Formats a member's replication lag, as reported by the partition leaders: the number of writes that it has missed,
- * and the number of its replicas that are behind.
- */
-function lackText(node: string, { answers }: ClusterView): string | undefined {
-  let [replicas, writes] = [0, 0];
-  for (const answer of answers.values()) {
-    const leaders = answer instanceof AskError ? undefined : answer.ring?.leaders;
-    replicas += leaders?.behind[node] ?? 0;
-    writes += leaders?.missed?.[node] ?? 0;
-  }
+function lackText(node: string, view: ClusterView): string | undefined {
+  const { replicas, writes } = lagOf(node, view);
   return replicas === 0 ? undefined : `${countText(replicas, 'replica')}, ${writes}+ writes`;
 }
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { Context } from '@torc/client/api/context';
-import { jsonBytes, printable, quoted } from '../../src/keys/shown-bytes.ts';
+import { jsonBytes, printable, quoted } from '@torc/server/shown-bytes';
 import { shownReading } from '../../src/keys/shown-reading.ts';
 
 const bytes = fc.oneof(

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AskError } from '@torc/server/net/ask-server';
-import type { ClusterView } from '../../src/ring-text/cluster-view.ts';
+import type { ClusterView } from '@torc/server/health/cluster-view';
 import { hintListOf, hintsText } from '../../src/ring-text/hints-text.ts';
 
 function viewOf(answers: Readonly<Record<string, object>>): ClusterView {

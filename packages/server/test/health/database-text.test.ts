@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Status } from '@torc/server/status';
-import { outgrowingProblems } from '../../src/ring-text/database-text.ts';
+import type { Status } from '../../src/status.ts';
+import { outgrowingProblems } from '../../src/health/database-text.ts';
 
 const GIB = 2 ** 30;
 

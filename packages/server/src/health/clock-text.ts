@@ -1,8 +1,8 @@
-/** Clock problems for `torc status`: skew between members, and a system clock that was set back. */
+/** Clock problems: skew between members, and a system clock that was set back. */
 import { certainlyAheadMs, CLOCKS_DIFFER_MS } from '@torc/base/clock-reading';
-import { AskError } from '@torc/server/net/ask-server';
-import type { Status } from '@torc/server/status';
-import type { AskedStatus } from '../ask-node.ts';
+import { AskError } from '../net/ask-server.ts';
+import type { Status } from '../status.ts';
+import type { AskedStatus } from './cluster-view.ts';
 
 const MORE = 'docs/operating/runbook.md, Clocks';
 

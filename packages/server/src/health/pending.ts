@@ -1,7 +1,7 @@
 /** Computes the replication backlog of a ring from the status of its members. */
-import { AskError } from '@torc/server/net/ask-server';
-import { type Unconverged, unconvergedOf } from '@torc/server/convergence';
-import { countText } from '../table.ts';
+import { countText } from '@torc/base/quantity-text';
+import { AskError } from '../net/ask-server.ts';
+import { type Unconverged, unconvergedOf } from '../convergence.ts';
 import type { ClusterView } from './cluster-view.ts';
 
 export interface Pending extends Unconverged {
@@ -36,6 +36,20 @@ export function pendingOf({ answers }: ClusterView): Pending {
     for (const replicas of Object.values(leaders.differing ?? {})) differing += replicas;
   }
   return { ...sum, ...(displaced > 0 && { displaced }), ...(differing > 0 && { differing }) };
+}
+
+/**
+ * A member's replication lag, as reported by the partition leaders: the number of its replicas that are behind, and a
+ * lower bound on the writes that it has missed.
+ */
+export function lagOf(node: string, { answers }: ClusterView): { readonly replicas: number; readonly writes: number } {
+  let [replicas, writes] = [0, 0];
+  for (const answer of answers.values()) {
+    const leaders = answer instanceof AskError ? undefined : answer.ring?.leaders;
+    replicas += leaders?.behind[node] ?? 0;
+    writes += leaders?.missed?.[node] ?? 0;
+  }
+  return { replicas, writes };
 }
 
 /** The total backlog; 0 once the ring has converged. */

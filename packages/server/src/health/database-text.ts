@@ -1,7 +1,7 @@
 /** Describes problems with the layout of databases, each with its remedy. */
-import { databaseListText } from '@torc/server/join/database-list';
-import type { Status } from '@torc/server/status';
-import { sizeText } from '../table.ts';
+import { sizeText } from '@torc/base/quantity-text';
+import { databaseListText } from '../join/database-list.ts';
+import type { Status } from '../status.ts';
 
 export function closedProblems(closed: readonly number[]): string[] {
   if (closed.length === 0) return [];

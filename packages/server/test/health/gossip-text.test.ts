@@ -1,7 +1,7 @@
 /** Tests the problems that `torc status` reports from gossip state, such as members that are marked down. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { silenceProblem } from '../../src/ring-text/cluster-view.ts';
+import { silenceProblem } from '../../src/health/problems.ts';
 
 type Member = Parameters<typeof silenceProblem>[0];
 

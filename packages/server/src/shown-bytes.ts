@@ -1,7 +1,7 @@
 /**
  * Converts keys and values, which are arbitrary bytes, to text.
  *
- * On a terminal, printable text is shown as is; anything else is quoted, with `\xNN` escapes. In JSON, valid UTF-8 is a
+ * For people, printable text is shown as is; anything else is quoted, with `\xNN` escapes. In JSON, valid UTF-8 is a
  * string and anything else is `{"hex": "00ff"}`. Text stays readable, and different values stay distinguishable.
  */
 
@@ -37,6 +37,18 @@ export function quoted(bytes: Uint8Array): string {
   const text = textOf(bytes);
   const parts = text === undefined ? [...bytes].map(byteText) : Array.from(text, characterText);
   return `"${parts.join('')}"`;
+}
+
+/** The inverse of `cellText`. Text that is not in quotes stands for itself. */
+export function cellBytes(text: string): Uint8Array {
+  if (text.length < 2 || !text.startsWith('"') || !text.endsWith('"')) return Buffer.from(text);
+  const parts = text.slice(1, -1).split(/(\\x[\da-fA-F]{2}|\\[tnr"\\])/);
+  return Buffer.concat(parts.map((part, at) => (at % 2 === 0 ? Buffer.from(part) : Buffer.of(escapedByte(part)))));
+}
+
+function escapedByte(escape: string): number {
+  const named = Object.entries(ESCAPES).find(([, text]) => text === escape);
+  return named === undefined ? Number.parseInt(escape.slice(2), 16) : Number(named[0]);
 }
 
 export type JsonBytes = string | { readonly hex: string };

@@ -1,7 +1,7 @@
-/** Formats certificate expiry for `torc status`. */
-import type { Status } from '@torc/server/status';
-import { WARNING_DAYS } from '@torc/server/tls/expiry';
-import { countText } from '../table.ts';
+/** Formats certificate expiry. */
+import { countText } from '@torc/base/quantity-text';
+import type { Status } from '../status.ts';
+import { WARNING_DAYS } from '../tls/expiry.ts';
 
 /** Days until the node's certificate or its CA certificate expires, whichever is first; `undefined` without TLS. */
 export function certificateCell({ tls }: Status): string | undefined {

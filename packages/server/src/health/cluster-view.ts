@@ -1,0 +1,39 @@
+/** The status of every member of a ring, as collected by `torc status` or by the live page. */
+import type { ClockReading } from '@torc/base/clock-reading';
+import { AskError } from '../net/ask-server.ts';
+import type { Status } from '../status.ts';
+
+export interface AskedStatus extends Status {
+  /** The node's clock compared with the caller's. Absent if the node runs an older release. */
+  readonly clock?: ClockReading;
+}
+
+export type Ring = NonNullable<Status['ring']>;
+
+export interface ClusterView {
+  /** The ring as reported by the node that was asked first. */
+  readonly ring: Ring;
+  readonly places: NonNullable<Status['places']>;
+  /** Each member's own status, or the error from requesting it, by member name. */
+  readonly answers: ReadonlyMap<string, AskedStatus | AskError>;
+}
+
+/** Merges the leaders reported by all members. A member's report that it leads a partition itself takes precedence. */
+export function withLeaders({ ring, answers }: ClusterView): Ring {
+  const statuses = [...answers.values()].flatMap((answer) =>
+    answer instanceof AskError || answer.ring === undefined ? [] : [answer.ring],
+  );
+  const classes = ring.classes.map((placed, at) => {
+    if (placed.leaders === undefined) return placed;
+    const leaders = placed.leaders.map((known, partition) => {
+      const said = statuses.map(({ actor, classes: theirs }) => ({
+        actor,
+        leader: theirs[at]?.leaders?.[partition] ?? 0,
+      }));
+      const own = said.find(({ actor, leader }) => actor === leader);
+      return own?.leader ?? (known || (said.find(({ leader }) => leader > 0)?.leader ?? 0));
+    });
+    return { ...placed, leaders };
+  });
+  return { ...ring, classes };
+}

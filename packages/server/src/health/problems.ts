@@ -1,0 +1,93 @@
+/** Derives the list of problems from the status of a ring or of a standalone node. */
+import { countText, durationText } from '@torc/base/quantity-text';
+import { AskError } from '../net/ask-server.ts';
+import type { Status } from '../status.ts';
+import { certificateProblems } from './certificate-text.ts';
+import { clockProblem, setBackProblem } from './clock-text.ts';
+import type { ClusterView, Ring } from './cluster-view.ts';
+import { closedProblems, outgrowingProblems } from './database-text.ts';
+
+/** Returns one line per problem, with its remedy. Empty if the ring is healthy. */
+export function problemsOf({ ring, answers }: ClusterView): string[] {
+  const problems: string[] = [];
+  for (const { node, isUp, fillingSeats } of ring.members) {
+    const answer = answers.get(node);
+    if (answer === undefined || answer instanceof AskError) {
+      const why = answer?.message ?? 'no status was requested';
+      const held = isUp ? '' : `, and ${ring.node} considers it down`;
+      problems.push(
+        `${node} is not responding (${why})${held}: check its process and network, and restart it if it has stopped`,
+      );
+      continue;
+    }
+    if (!isUp)
+      problems.push(
+        `${node} responds to clients, but ${ring.node} considers it down: its peer port is unreachable, or it has only just started`,
+      );
+    const standing = answer.ring?.standing;
+    if (standing === 'new')
+      problems.push(`${node} is not voting in elections yet: it is waiting to connect to its peers`);
+    if (standing === 'suspect')
+      problems.push(`${node} may be missing acknowledged writes: it will vote again once its replicas are rebuilt`);
+    if (fillingSeats > 0)
+      problems.push(`${node} is rebuilding ${fillingSeats} replicas: wait until it has copied them from their leaders`);
+    if (answer.engine.isDiskFull)
+      problems.push(`${node} has a full disk: free some space; reads and deletes still work`);
+    if (answer.engine.damagedRanges > 0)
+      problems.push(
+        `${node} has damaged key ranges, which are rebuilt from other replicas: if this persists, stop it and run torc fsck`,
+      );
+    if (answer.ring !== undefined && answer.ring.epoch !== ring.epoch)
+      problems.push(
+        `${node} is at topology epoch ${answer.ring.epoch}, but ${ring.node} is at ${ring.epoch}: wait for the change to propagate`,
+      );
+    problems.push(...leaderProblems(node, answer.ring?.leaders, ring), ...certificateProblems(node, answer));
+    problems.push(...outgrowingProblems(node, answer));
+    problems.push(...setBackProblem(node, answer), ...clockProblem(node, answer, ring.node, answers.get(ring.node)));
+  }
+  return [...problems, ...ring.members.flatMap(silenceProblem), ...closedProblems(ring.databases?.closed ?? [])];
+}
+
+export function aloneProblems(status: Status): string[] {
+  const { engine } = status;
+  return [
+    ...(engine.isDiskFull ? ['the disk is full: free some space; reads and deletes still work'] : []),
+    ...(engine.damagedRanges > 0 ? ['some key ranges are damaged: stop the node and run torc fsck'] : []),
+    ...setBackProblem('the node', status),
+    ...certificateProblems('the node', status),
+  ];
+}
+
+function leaderProblems(node: string, leaders: Ring['leaders'], { members }: Ring): string[] {
+  if (leaders === undefined) return [];
+  const { behind, differing = {}, leaderless } = leaders;
+  // List lagging followers only if they are up. A member that is down is already reported as a separate problem.
+  const late = Object.entries(behind).filter(([name]) => members.some((member) => member.node === name && member.isUp));
+  return [
+    ...(leaderless > 0
+      ? [
+          `${node} has no leader for ${leaderless} partitions: an election needs a majority of their replicas to be up; if all have been up for a minute, run torc recover`,
+        ]
+      : []),
+    ...late.map(
+      ([name, count]) => `${name} is behind its leader ${node} in ${count} partitions: wait for it to catch up`,
+    ),
+    ...Object.entries(differing).map(
+      ([name, count]) =>
+        `${name} has different records than ${node} in ${countText(count, 'partition')}: run torc repair --wait`,
+    ),
+  ];
+}
+
+type MemberStatus = NonNullable<Status['ring']>['members'][number];
+
+/** Reports a member that gossip has marked down, and how long it has been unreachable. */
+export function silenceProblem({ node, gossip }: MemberStatus): string[] {
+  if (gossip?.health !== 'down') return [];
+  // The duration is only a lower bound, because the node that measured it may have started after the member became
+  // unreachable.
+  const span = `${durationText(gossip.silentMs / 1000)} or more`;
+  return [
+    `${node} has been unreachable for ${span}, and ${gossip.accusers.join(' and ')} marked it down: until it returns or is removed, keys deleted in its absence keep using some disk space`,
+  ];
+}
