@@ -1,7 +1,7 @@
 /** Composes the parts that a node needs as a member of a ring: peers, topology, replication, routing and balancing. */
 import type { Disk } from '@torc/base/ports/disk';
 import type { Random } from '@torc/base/ports/random';
-import { FEATURES, FUNCTIONS, type PeerIdentity, type Transport, USERS } from '@torc/base/ports/transport';
+import { FEATURES, FUNCTIONS, type PeerIdentity, REPORTS, type Transport, USERS } from '@torc/base/ports/transport';
 import { SilenceDetector } from '@torc/cluster/failure/detector';
 import { type Topology, UNSHARDED_FORMAT } from '@torc/cluster/topology/topology';
 import type { StartName } from '@torc/wire/peer/messages';
@@ -27,6 +27,7 @@ import type { Needs } from './shared-parts.ts';
 import type { TorcNode } from './node.ts';
 import { Deadlines } from './time/deadlines.ts';
 import { SKEW_MS } from './peers/receive-message.ts';
+import { PeerReports } from './peers/peer-reports.ts';
 import { Peers } from './peers/peers.ts';
 import { actorFeature } from './peers/strangers.ts';
 import { RingView } from './membership/ring-view.ts';
@@ -76,6 +77,8 @@ export interface Membership {
   readonly users?: DocumentReplica;
   /** The function libraries, if clients can load them on this node. They are kept in sync like the users. */
   readonly functions?: DocumentReplica;
+  /** Whether a server will supply this node's reports through `Member.reports`. */
+  readonly hasReports?: boolean;
   /** Creates the peer transport. The node closes it on shutdown. */
   transport(identity: PeerIdentity): Transport;
 }
@@ -100,6 +103,7 @@ export interface Member {
   readonly mover: Mover;
   readonly databases: DatabaseSurvey;
   readonly heat: HeatBalancer;
+  readonly reports: PeerReports;
   /** Starts replication and routing. `runner` executes the commands that are routed to this member. */
   begin(runner: CommandRunner): void;
   /** Hands over leadership and closes peer connections. This is the first step of `TorcNode.close`. */
@@ -148,6 +152,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const { gossip, horizon } = gossipOf(opened, core, policy, membership.release);
   const { users, functions } = exchangesOf(shared, membership);
   const scripts = new ScriptBroadcast(shared);
+  const reports = new PeerReports(shared);
   const mover = moverOf(opened, { ...core, gossip }, membership);
   const databases = new DatabaseSurvey({ ...core, clock, engine: parts.engine, collector: parts.collector, disk });
   const heat = new HeatBalancer({ ...parts, ...shared, ...core, disk, gossip, affinity });
@@ -171,7 +176,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
     leaders.noteStop();
   };
   const isRestored = files.restored !== undefined;
-  const services = { gossip, horizon, users, functions, scripts, mover, databases, heat, scans };
+  const services = { gossip, horizon, users, functions, scripts, mover, databases, heat, scans, reports };
   return { ...core, ...services, node, heard: files.heard, isRestored, begin, leave };
 }
 
@@ -210,11 +215,12 @@ function commitListener({ parts: { broker }, listener }: Opened): Pick<LeaderRin
 function peerIdentity(
   { actor, self, topology }: RingView,
   { boot }: StartName,
-  { users, functions }: Membership,
+  { users, functions, hasReports }: Membership,
 ): PeerIdentity {
   const features = [...FEATURES, actorFeature(actor)];
   if (users !== undefined) features.push(USERS);
   if (functions !== undefined) features.push(FUNCTIONS);
+  if (hasReports === true) features.push(REPORTS);
   return { clusterId: topology.clusterId, node: self?.id ?? '', boot, formatNumber: FORMAT_NUMBER, features };
 }
 

@@ -106,7 +106,7 @@ export function membershipOf(
   // the actual leader of the slot's partition. The leader placement policy `spread` is forced for that reason.
   const leaderPlacement = options.keyScope === 'node' ? 'spread' : options.leaderPlacement;
   const manners = { withoutMajority, leaderPlacement, spareAfterMs, hintPolicy: hintPolicyOf(options) };
-  return { ...enrolled, ...manners, ...documents, release };
+  return { ...enrolled, ...manners, ...documents, release, hasReports: true };
 }
 
 /** Returns the peer settings for converting a standalone node, listening on `port`, into a one-member ring. */

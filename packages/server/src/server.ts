@@ -14,6 +14,7 @@ import type { Logger } from 'pino';
 import { sleep } from '@torc/node/time/sleep';
 import type { AutoscaleSettings } from './autoscale/autoscale-settings.ts';
 import { requireUnused } from './directory/directory-lock.ts';
+import { reportSource } from './health/member-report.ts';
 import { requireFreePort } from './net/listen.ts';
 import { HttpPortError } from './http/http-port-error.ts';
 import type { HttpServer } from './http/http-server.ts';
@@ -245,6 +246,7 @@ export class TorcServer {
     this.#runtime.watch = new NodeWatch(ports.clock, log, node, side?.host.ring, side?.clocks.ahead);
     this.#runtime.watch.begin();
     side?.begin(info.tlsPort);
+    if (side !== undefined) side.host.ring.reports.source = reportSource(info);
     const canAutoscale = this.#options.autoscale !== undefined;
     node.member?.heat.begin({ meter: info.stats.sampler.meter, loop: new LoopUse(ports.clock), canAutoscale });
     side?.onRemoved((name) => {

@@ -132,6 +132,9 @@ export const COLLECTIONS = 'collections';
 /** Feature: the node stores function libraries. Like `USERS`, it is not announced by an embedded node. */
 export const FUNCTIONS = 'functions';
 
+/** Feature: the node answers `ask-report`. Like `USERS`, it is not announced by an embedded node. */
+export const REPORTS = 'reports';
+
 /**
  * The handshake feature that announces that a node replicates ACL user accounts. It is not in the common list,
  * `FEATURES`, because a node embedded in an application has no user accounts.

@@ -134,6 +134,15 @@ export class RingApi {
     return this.#member.leaders.antiEntropy.repairAll();
   }
 
+  /** The number of partitions that are still queued by `repairAll`. */
+  get queuedRepairs(): number {
+    return this.#member.leaders.antiEntropy.queued;
+  }
+
+  get reports(): Member['reports'] {
+    return this.#member.reports;
+  }
+
   /** The operations that the CLI command `torc recover` uses to recover partitions that cannot elect a leader. */
   get recovery(): Pick<Recovery, 'reports' | 'recover'> {
     return this.#member.leaders.recovery;

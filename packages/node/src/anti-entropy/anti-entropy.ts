@@ -131,6 +131,11 @@ export class AntiEntropy {
     return verdicts;
   }
 
+  /** The number of partitions that wait for an immediate comparison and repair. */
+  get queued(): number {
+    return this.#due.size;
+  }
+
   /** Queues all partitions that this node leads for immediate comparison and repair. Returns the queue length. */
   repairAll(): number {
     const isRunning = this.#due.size > 0;

@@ -160,6 +160,8 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   'ask-load': [90, struct(request)],
   load: [91, struct({ ...reply, ...load })],
   steer: [92, struct({ leaders: steered })],
+  'ask-report': [93, struct({ ...request, isDetailed: flag })],
+  report: [94, struct({ ...reply, document })],
   'ask-time': [100, struct(request)],
   time: [101, struct({ ...reply, wallMs: u53 })],
   publish: [110, struct({ life: u32, sequence: u53, body: payload })],

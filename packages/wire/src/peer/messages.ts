@@ -14,6 +14,7 @@ import type { Reply, Request, Sent } from './envelope.ts';
 import type { LoadMessage } from './load-messages.ts';
 import type { Stock, Survey, Surveyed, TakeStock } from './move-messages.ts';
 import type { PubSubMessage } from './pubsub-messages.ts';
+import type { AskReport, Report } from './report-messages.ts';
 import type { ScriptMessage } from './script-messages.ts';
 import type { PutSlice, SliceTaken } from './transfer-messages.ts';
 import type { TreeMessage } from './tree-messages.ts';
@@ -311,5 +312,7 @@ export type PeerMessage =
   | Stock
   | AskDatabases
   | Databases
+  | AskReport
+  | Report
   | Lead
   | Run;

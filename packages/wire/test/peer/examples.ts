@@ -137,6 +137,8 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
   'scripts-managed': { kind: 'scripts-managed', ...reply, hasKilled: false },
   'merge-functions': { kind: 'merge-functions', ...request, document: asciiBytes('body') },
   'functions-merged': { kind: 'functions-merged', ...reply },
+  'ask-report': { kind: 'ask-report', ...request, isDetailed: true },
+  report: { kind: 'report', ...reply, document: asciiBytes('{}') },
   'ask-time': { kind: 'ask-time', ...request },
   time: { kind: 'time', ...reply, wallMs: 1_735_689_600_000 },
   'ask-load': { kind: 'ask-load', ...request },

@@ -38,16 +38,18 @@ export function sampledKeys(command: Command, call: Call, draw: number): Sampled
   return { keys, stride };
 }
 
-/**
- * Decodes an entry name of the hot key sketch into its database and key. Returns `undefined` if the session's user may
- * not read the key.
- */
+/** Like `keyNamed`, but returns `undefined` if the session's user may not read the key. */
 export function shownKey(name: string, call: Call): { readonly db: number; readonly key: Buffer } | undefined {
-  const colon = name.indexOf(':');
-  const [db, key] = [Number(name.slice(0, colon)), Buffer.from(name.slice(colon + 1), 'latin1')];
+  const { db, key } = keyNamed(name);
   if (!call.session.isChecked) return { db, key };
   if (call.session.account === undefined) return undefined;
   return (call.session.account.rights.readable(db)?.(key, 0, key.length) ?? true) ? { db, key } : undefined;
+}
+
+/** Decodes an entry name of the hot key sketch into its database and key. */
+export function keyNamed(name: string): { readonly db: number; readonly key: Buffer } {
+  const colon = name.indexOf(':');
+  return { db: Number(name.slice(0, colon)), key: Buffer.from(name.slice(colon + 1), 'latin1') };
 }
 
 function sampledKey({ call, command }: QueuedCall, arg: number): SampledKey {

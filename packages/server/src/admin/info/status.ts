@@ -10,7 +10,15 @@ import type { RingHost } from '../ring-host.ts';
 /** Incremented when a field changes its meaning. */
 const STATUS_VERSION = 1;
 
-export function statusOf(node: TorcNode, info: ServerInfo, host: RingHost | undefined): Status {
+export type Sizes = Required<Pick<Status, 'residentBytes' | 'diskBytes'>>;
+
+/** Measuring `sizes` examines every file, so frequent callers pass recent ones. */
+export function statusOf(
+  node: TorcNode,
+  info: ServerInfo,
+  host: RingHost | undefined,
+  sizes: Sizes = { residentBytes: info.residentBytes(), diskBytes: info.diskBytes() },
+): Status {
   const { engine, keysByDb } = node.figures();
   const tls = info.certificateDays();
   const status = {
@@ -20,8 +28,7 @@ export function statusOf(node: TorcNode, info: ServerInfo, host: RingHost | unde
     boot: node.identity.boot,
     uptimeSeconds: Math.max(0, Math.floor((node.wallMs() - info.startedWallMs) / 1000)),
     connections: info.connections(),
-    residentBytes: info.residentBytes(),
-    diskBytes: info.diskBytes(),
+    ...sizes,
     maxValueBytes: node.limits.valueBytes,
     engine: {
       keys: [...keysByDb.values()].reduce((sum, keys) => sum + keys, 0),

@@ -1,0 +1,17 @@
+/**
+ * The messages with which a member collects the state of the others for the live page. They are sent only to nodes that
+ * advertise the protocol feature `reports`.
+ */
+import type { Reply, Request } from './envelope.ts';
+
+export interface AskReport extends Request {
+  readonly kind: 'ask-report';
+  /** Whether to add the details that only an open page needs, such as the status and the hot keys. */
+  readonly isDetailed: boolean;
+}
+
+export interface Report extends Reply {
+  readonly kind: 'report';
+  /** JSON, as defined in `packages/server/src/health/member-report.ts`. */
+  readonly document: Uint8Array;
+}
