@@ -22,6 +22,8 @@ import { benchOpen } from './open/open.ts';
 import { openHelp, parseOpenOptions } from './open/options.ts';
 import { overloadHelp, parseOverloadOptions } from './overload/options.ts';
 import { benchOverload } from './overload/overload.ts';
+import { pageHelp, parsePageOptions } from './page/options.ts';
+import { benchPage } from './page/page.ts';
 import { parsePausesOptions, pausesHelp } from './pauses/options.ts';
 import { benchPauses } from './pauses/pauses.ts';
 import { parseProfileOptions, profileHelp } from './profile/options.ts';
@@ -52,6 +54,7 @@ const help = `npm run bench -- NAME [options]
   collections  hashes, lists, sets, sorted sets and streams on one node, beside Redis
   queue     BullMQ's jobs a second on one node and on a ring, beside Redis
   import    torc import into a ring, beside redis-cli --pipe
+  page      the processor time that an open live page costs
   scale     messages and syncs for a SET in simulated rings of 9, 30 and 100 nodes
   profile   where a node and a ring spend their processor time
   backup    a full backup beside cp, and the size of an incremental one
@@ -84,6 +87,7 @@ const benches: Readonly<Record<string, (args: readonly string[]) => Promise<void
   collections: (args) => run(parseCollectionsOptions(args), collectionsHelp, benchCollections),
   queue: (args) => run(parseQueueOptions(args), queueHelp, benchQueue),
   import: (args) => run(parseImportOptions(args), importHelp, benchImport),
+  page: (args) => run(parsePageOptions(args), pageHelp, benchPage),
   scale: (args) => run(parseScaleOptions(args), scaleHelp, benchScale),
   profile: (args) => run(parseProfileOptions(args), profileHelp, benchProfile),
   backup: (args) => run(parseBackupOptions(args), backupHelp, benchBackup),

@@ -28,7 +28,7 @@ export const layers: readonly Layer[] = [
   {
     name: 'testkit',
     about: 'conformance suites and test helpers; never shipped',
-    imports: ['server', 'client', 'sim', 'node', 'storage', 'base'],
+    imports: ['server', 'dashboard', 'client', 'sim', 'node', 'storage', 'base'],
     testsMay: [],
     pure: false,
     entries: ['nemesis/faults/preload.ts'],
@@ -60,10 +60,18 @@ export const layers: readonly Layer[] = [
   {
     name: 'server',
     about: 'sockets, files, signals, workers: the I/O shell',
-    imports: ['commands', 'node', 'collections', 'storage', 'wire', 'base'],
+    imports: ['dashboard', 'commands', 'node', 'collections', 'storage', 'wire', 'base'],
     testsMay: ['sim', 'client', 'cluster', 'rdb'],
     pure: false,
     entries: ['ports/executor-worker-entry.ts', 'scripts/script-thread-entry.ts', 'engine-jobs.ts'],
+  },
+  {
+    name: 'dashboard',
+    about: 'the live page: browser code and its bundle',
+    imports: ['base'],
+    testsMay: [],
+    pure: false,
+    entries: ['browser/main.ts'],
   },
   {
     name: 'client',

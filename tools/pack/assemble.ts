@@ -6,6 +6,8 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
+import { assetsOf, bundleOptions } from '@torc/dashboard/bundle';
+import { buildSync } from 'esbuild';
 import { binFolder, root } from '../root.ts';
 import { filesUnder } from '../source/files.ts';
 import { torcNames, type Manifest } from './manifest.ts';
@@ -18,6 +20,7 @@ export function build(): void {
 export function assemble(folder: string): void {
   rmSync(folder, { recursive: true, force: true });
   for (const { name } of packagesInside()) copyBuilt(name.replace('@torc/', ''), folder);
+  embedPage(join(folder, 'dashboard'));
 }
 
 /** `torc` and every @torc package that it needs. */
@@ -35,6 +38,13 @@ export function packagesInside(): readonly Manifest[] {
 
 export function readManifest(folder: string): Manifest {
   return JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8')) as Manifest;
+}
+
+/** Replaces the browser's modules and the code that bundles them with the finished files of the live page. */
+function embedPage(folder: string): void {
+  for (const name of ['browser', 'bundle.js']) rmSync(join(folder, name), { recursive: true });
+  const assets = JSON.stringify(assetsOf(buildSync(bundleOptions())), null, 2);
+  writeFileSync(join(folder, 'assets.js'), `export async function loadAssets() {\n  return ${assets};\n}\n`);
 }
 
 /** Copies a package's dist folder, except for stale output whose source file no longer exists. */

@@ -1,6 +1,7 @@
 /**
- * A smoke test for a built artefact: starts a node, sends one SET and one GET as a Redis client would, and stops it.
- * `npm test` runs it on `dist`, and the packaging test on an installed tarball.
+ * A smoke test for a built artefact: starts a node, sends one SET and one GET as a Redis client would, fetches the key
+ * and the live page over HTTP, and stops it. `npm test` runs it on `dist`, and the packaging test on an installed
+ * tarball.
  */
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
@@ -27,12 +28,12 @@ export async function versionOf(program: Program): Promise<string> {
 }
 
 /**
- * Starts the node, runs SET and GET, sends SIGTERM and expects exit code 0. On failure, throws an error with the node's
- * output.
+ * Starts the node, runs SET and GET, checks HTTP, sends SIGTERM and expects exit code 0. On failure, throws an error
+ * with the node's output.
  */
 export async function serveOnce(program: Program): Promise<void> {
   const data = await mkdtemp(join(tmpdir(), 'torc-smoke-'));
-  const run = new Run(program, ['start', '--port', '0', '--data', data]);
+  const run = new Run(program, ['start', '--port', '0', '--http-port', '0', '--data', data]);
   try {
     const { host, port } = await run.ready();
     const set = '*3\r\n$3\r\nSET\r\n$5\r\nsmoke\r\n$5\r\nhello\r\n';
@@ -40,12 +41,31 @@ export async function serveOnce(program: Program): Promise<void> {
     const want = '+OK\r\n$5\r\nhello\r\n';
     const got = await exchange(host, port, set + get, want.length);
     if (got !== want) throw run.wrong(`SET and GET answered ${JSON.stringify(got)}, not ${JSON.stringify(want)}`);
+    await checkHttp(run);
     run.stop();
     const code = await run.exit();
     if (code !== 0) throw run.wrong(`exited with ${code} after SIGTERM, not with 0`);
   } finally {
     run.kill();
     await rm(data, { recursive: true, force: true });
+  }
+}
+
+/** HTTP paths, and text that their responses must contain. */
+const HTTP_CHECKS: Readonly<Record<string, string>> = {
+  'v1/keys/smoke': 'hello',
+  '': '<title>Torc</title>',
+  'page/main.js': 'Permission is hereby granted',
+  'page/style.css': 'prefers-color-scheme',
+};
+
+async function checkHttp(run: Run): Promise<void> {
+  const url = /^torc http (\S+)/m.exec(run.stdout)?.[1];
+  if (url === undefined) throw run.wrong('did not print "torc http URL"');
+  for (const [path, wanted] of Object.entries(HTTP_CHECKS)) {
+    const response = await fetch(url + path, { signal: AbortSignal.timeout(limitMs) });
+    const text = await response.text();
+    if (!text.includes(wanted)) throw run.wrong(`GET /${path} answered ${response.status} ${text.slice(0, 200)}`);
   }
 }
 

@@ -4,6 +4,7 @@ import { addApi } from './api.ts';
 import type { HttpApp, HttpContext, HttpEnv } from './context.ts';
 import type { Exchange } from './exchange.ts';
 import { HttpError } from './http-error.ts';
+import { mountPage } from './page/routes.ts';
 import { errorResponse } from './responses.ts';
 
 const METHODS = ['GET', 'PUT', 'POST', 'DELETE'];
@@ -13,7 +14,7 @@ export function createApp(context: HttpContext, failed: (error: unknown) => Resp
   // Match the path as it was sent, because decoding it or resolving its dot segments would change the key in it.
   const app = new OpenAPIHono<HttpEnv>({ getPath: (_request, options) => (options?.env as Exchange).path });
   addApi(app, context.info.table, context.info.version);
-  // Mount further routes here.
+  mountPage(app, context);
   app.notFound(({ env }) => unmatched(app, env.path));
   app.onError(failed);
   return app;

@@ -1,0 +1,94 @@
+/** The four lists below the charts: background work, hot keys, slow commands and the autoscaler's decisions. */
+import { durationText } from '@torc/base/quantity-text';
+import type { Autoscaler, HotKey, KeyName, SlowCommand, Snapshot, Task } from '../model.ts';
+import { bar, card, el, emptyNote, userText, type View } from './elements.ts';
+import { clockText, latencyText, rateText } from './figures.ts';
+
+export function activityCards(snapshot: Snapshot, locate: (name: KeyName) => void): View {
+  const { tasks, hotKeys, slowCommands, autoscaler, timeMs, partitions } = snapshot;
+  const isRing = partitions > 0;
+  return el(
+    'div',
+    'activity',
+    card('hot-keys', 'Hot keys', 'Accesses per second', hotKeys ? hotKeyList(hotKeys, locate) : denied('TORC.HOT')),
+    card(
+      'slow-commands',
+      'Slow commands',
+      'Newest first',
+      slowCommands ? slowList(slowCommands, isRing) : denied('SLOWLOG GET'),
+    ),
+    isRing && card('tasks', 'Moves, repairs and hints', '', taskList(tasks, timeMs)),
+    isRing &&
+      card(
+        'autoscaler',
+        'Autoscaler',
+        'Last decisions',
+        autoscaler ? decisionList(autoscaler) : denied('TORC.AUTOSCALE'),
+      ),
+  );
+}
+
+function hotKeyList(keys: readonly HotKey[], locate: (name: KeyName) => void): View {
+  const most = keys[0]?.perSecond ?? 1;
+  const rows = keys.map(({ db, key, perSecond }) =>
+    el(
+      'li',
+      // The key keeps the focus on a button while the ranking changes.
+      { key: `${db}:${key}` },
+      el('button', { type: 'button', class: 'link grow', onClick: () => locate({ db, key }) }, userText(key)),
+      db !== 0 && el('span', 'muted', `database ${db}`),
+      bar(perSecond / most),
+      el('span', 'figure', rateText(perSecond)),
+    ),
+  );
+  return list(rows, 'Few or no keys were used in the last seconds.');
+}
+
+function slowList(commands: readonly SlowCommand[], isRing: boolean): View {
+  const rows = commands.map(({ node, timeMs, tookMs, command }) =>
+    el(
+      'li',
+      '',
+      el('span', { class: 'grow clipped', title: command }, userText(command)),
+      el('span', 'muted', isRing && `${node} · `, clockText(timeMs)),
+      el('span', 'figure', latencyText(tookMs)),
+    ),
+  );
+  return list(rows, 'The slow log is empty.');
+}
+
+function taskList(tasks: readonly Task[], nowMs: number): View {
+  const rows = tasks.map(({ title, unit, done, total, endMs, waitsFor }) => {
+    const end =
+      endMs === null
+        ? 'No end time yet'
+        : `Ends in ${durationText(Math.ceil((endMs - nowMs) / 1000))}, at ${clockText(endMs)}`;
+    return el(
+      'li',
+      'task',
+      el('span', 'grow', title),
+      el('span', 'figure', `${done.toLocaleString('en')} of ${total.toLocaleString('en')} ${unit}`),
+      bar(total === 0 ? 1 : done / total),
+      el('span', 'muted', waitsFor === null ? end : `Waiting for ${waitsFor}`),
+    );
+  });
+  return list(rows, 'Nothing is being moved, repaired or delivered.');
+}
+
+function decisionList({ isConfigured, decisions }: Autoscaler): View {
+  const rows = decisions.map(({ timeMs, text }) =>
+    el('li', '', el('span', 'grow', text), el('span', 'muted', clockText(timeMs))),
+  );
+  return list(
+    rows,
+    isConfigured ? 'No decision has been made yet.' : 'It is off. Start the nodes with --autoscale to turn it on.',
+  );
+}
+
+function list(rows: View[], emptyText: string): View {
+  return rows.length === 0 ? emptyNote(emptyText) : el('ul', 'rows', rows);
+}
+
+function denied(command: string): View {
+  return emptyNote(`This user may not run ${command}.`);
+}

@@ -1,0 +1,70 @@
+/** The sentence at the top of the page. It is the node's own, unless the page has lost the node. */
+import { durationText } from '@torc/base/quantity-text';
+import { useEffect, useMemo } from 'preact/hooks';
+import type { Headline } from '../model.ts';
+import { el, type View } from './elements.ts';
+import { clockText } from './figures.ts';
+import type { FeedState } from './use-feed.ts';
+
+/** A symbol for each tone, so that colour is not the only sign. */
+const SYMBOLS: Readonly<Record<Headline['tone'], string>> = {
+  ok: 'M7 12.5l3.4 3.4L17 8.8',
+  busy: 'M12 6.5V12l3.6 2.2',
+  warning: 'M12 6.5v6.5M12 17.3v.2',
+  critical: 'M8 8l8 8M16 8l-8 8',
+};
+
+export function Banner({ feed }: { readonly feed: FeedState }): View {
+  const { tone, sentence, advice, more } = headlineOf(feed);
+  // Screen readers announce a new situation, but not each step of its counters.
+  const announcement = useMemo(() => sentence, [sentence.replaceAll(/\b\d[\d,]*/g, '')]);
+  useEffect(() => {
+    document.title = `${sentence} · Torc`;
+  }, [sentence]);
+  return el(
+    'div',
+    `banner ${tone}`,
+    el(
+      'svg',
+      { viewBox: '0 0 24 24', 'aria-hidden': true },
+      el('circle', { cx: 12, cy: 12, r: 12 }),
+      el('path', { d: SYMBOLS[tone] }),
+    ),
+    el(
+      'div',
+      '',
+      el('h1', '', sentence),
+      el('p', '', ...withCommands(advice)),
+      more.length > 0 && el('ul', '', ...more.map((problem) => el('li', '', ...withCommands(problem)))),
+    ),
+    el('span', { class: 'unseen', role: 'status' }, announcement),
+  );
+}
+
+/** Sets the commands in a text, such as `torc repair --wait`, in the font for code. */
+function withCommands(text: string): View[] {
+  const parts = text.split(/(\btorc (?:db |topology )?[a-z]+(?: --[a-z]+)*)/);
+  return parts.map((part, at) => (at % 2 === 0 ? part : el('code', '', part)));
+}
+
+function headlineOf({ update, outage }: FeedState): Headline {
+  const snapshot = update?.snapshot;
+  if (outage?.refusal !== undefined) {
+    return { tone: 'warning', sentence: 'The node refuses this page.', advice: outage.refusal.message, more: [] };
+  }
+  if (outage !== undefined) {
+    const name = snapshot?.partitions ? `${snapshot.self}, which serves this page,` : 'The node';
+    const age = snapshot ? `The figures below are from ${clockText(snapshot.timeMs)}. ` : '';
+    const others =
+      (snapshot?.nodes.length ?? 0) > 1 ? ' The other nodes may be well: open the page of one of them.' : '';
+    return {
+      tone: 'critical',
+      sentence: `${name} has not answered for ${durationText(outage.forMs / 1000)}.`,
+      advice: `${age}The page reconnects by itself.${others}`,
+      more: [],
+    };
+  }
+  if (update === undefined) return { tone: 'busy', sentence: 'Connecting…', advice: '', more: [] };
+  const advice = 'To see the state of the nodes, the user needs the right to run TORC.STATUS.';
+  return snapshot?.headline ?? { tone: 'busy', sentence: 'This user can only browse keys.', advice, more: [] };
+}

@@ -1,0 +1,82 @@
+/** Builds elements without JSX, which the repository's tools do not parse. A string child is always text. */
+import { type ComponentChildren, h, type JSX } from 'preact';
+
+export type View = ComponentChildren;
+
+type Elements = JSX.IntrinsicElements;
+
+/** A string in place of the attributes is the element's class. */
+export function el<Name extends keyof Elements>(
+  name: Name,
+  attributes: string | Elements[Name],
+  ...children: View[]
+): View {
+  const props: object = typeof attributes === 'string' ? { class: attributes || undefined } : attributes;
+  return h(name as string, props, ...children);
+}
+
+/** A titled part of the page. `note` is shown beside the title. */
+export function card(id: string, title: string, note: string, ...children: View[]): View {
+  return el(
+    'section',
+    { id, class: 'card', 'aria-labelledby': `${id}-title` },
+    el('div', 'card-head', el('h2', { id: `${id}-title` }, title), el('p', 'muted', note)),
+    ...children,
+  );
+}
+
+/** Shows users' text. The element keeps right-to-left text from reordering what surrounds it. */
+export function userText(text: string): View {
+  return el('bdi', 'user-text', text);
+}
+
+export function emptyNote(text: string): View {
+  return el('p', 'empty', text);
+}
+
+export function errorNote(text: string): View {
+  return el('p', { class: 'error', role: 'alert' }, text);
+}
+
+export interface Column<Row> {
+  readonly title: string;
+  /** `number` aligns the column to the right, and `wide` hides it on a phone. */
+  readonly class?: string;
+  cell(row: Row, index: number): View;
+}
+
+export function table<Row>(columns: readonly Column<Row>[], rows: readonly Row[]): View {
+  const head = columns.map((column) => el('th', { class: column.class, scope: 'col' }, column.title));
+  const body = rows.map((row, index) =>
+    el('tr', '', ...columns.map((column) => el('td', column.class ?? '', column.cell(row, index)))),
+  );
+  return el('table', '', el('thead', '', el('tr', '', ...head)), el('tbody', '', ...body));
+}
+
+/** Lets content scroll, also by keyboard. */
+export function scrolling(label: string, content: View): View {
+  return el('div', { class: 'scrolling', role: 'group', 'aria-label': label, tabIndex: 0 }, content);
+}
+
+/** A horizontal bar that illustrates a figure which is also given as text. */
+export function bar(share: number): View {
+  return el('span', 'bar', el('span', { style: { width: `${100 * Math.min(1, share)}%` } }));
+}
+
+export function select<T>(label: string, options: readonly T[], chosen: T, choose: (option: T) => void): View {
+  return el(
+    'label',
+    'field',
+    el('span', '', label),
+    el(
+      'select',
+      { onChange: ({ currentTarget }) => choose(options[currentTarget.selectedIndex] as T) },
+      ...options.map((option) => el('option', { selected: option === chosen }, String(option ?? 'any'))),
+    ),
+  );
+}
+
+export function textField(label: string, attributes: Elements['input']): View {
+  const verbatim = { autocomplete: 'off', autocapitalize: 'off', spellcheck: false } as const;
+  return el('label', 'field grow', el('span', '', label), el('input', { ...verbatim, ...attributes }));
+}

@@ -1,0 +1,101 @@
+/** Lists the keys that match a pattern, and shows the value of the chosen one. */
+import { sizeText } from '@torc/base/quantity-text';
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import { KEY_TYPES, type KeyFacts, type KeyName, type KeyPage, type KeyQuery } from '../model.ts';
+import {
+  card,
+  type Column,
+  el,
+  emptyNote,
+  errorNote,
+  scrolling,
+  select,
+  table,
+  textField,
+  userText,
+  type View,
+} from './elements.ts';
+import { expiryText, UNKNOWN } from './figures.ts';
+import type { NodeClient } from './node-client.ts';
+import { usePaging, useQuery } from './use-query.ts';
+import { ValueView } from './value-view.ts';
+
+export interface KeyBrowserProps {
+  readonly client: NodeClient;
+  readonly databases: readonly number[];
+  /** Shows a key's replicas. Undefined if the user cannot see the ring. */
+  readonly onLocate: ((name: KeyName) => void) | undefined;
+}
+
+export function KeyBrowser({ client, databases, onLocate }: KeyBrowserProps): View {
+  const [filter, setFilter] = useState<Omit<KeyQuery, 'cursor'>>({ db: 0, pattern: '', type: null });
+  const [round, setRound] = useState(0);
+  const [chosen, setChosen] = useState<KeyName>();
+  const paging = usePaging(JSON.stringify(filter));
+  const { db, pattern, type } = filter;
+  const { reply, error } = useQuery(
+    client,
+    'keys',
+    { db, pattern: globOf(pattern), type, cursor: paging.cursor },
+    round,
+  );
+  const onSubmit = (event: Event): void => {
+    event.preventDefault();
+    setRound(round + 1);
+  };
+  const form = el(
+    'form',
+    { class: 'fields', onSubmit },
+    textField('Prefix or pattern', {
+      type: 'search',
+      placeholder: '*',
+      onInput: ({ currentTarget }) => setFilter({ ...filter, pattern: currentTarget.value }),
+    }),
+    select('Type', [null, ...KEY_TYPES], type, (next) => setFilter({ ...filter, type: next })),
+    select('Database', databases, db, (next) => setFilter({ ...filter, db: next })),
+    el('button', { type: 'submit' }, 'Refresh'),
+  );
+  const list = reply && keyList(reply, chosen?.db === db ? chosen.key : undefined, (key) => setChosen({ db, key }));
+  const value = chosen
+    ? h(ValueView, { key: JSON.stringify(chosen), client, name: chosen, round, onLocate })
+    : el('div', 'value unchosen', emptyNote('Choose a key to see its value.'));
+  return card(
+    'keys',
+    'Keys',
+    'Read-only',
+    form,
+    el(
+      'div',
+      'browser',
+      el('div', '', error !== undefined && errorNote(error), list, paging.buttons(reply?.cursor ?? null)),
+      value,
+    ),
+  );
+}
+
+/** Text without a wildcard is a prefix. Text in quotes may contain escapes, and is used as it is. */
+function globOf(pattern: string): string {
+  return /[*?[]|^".*"$/.test(pattern) ? pattern : `${pattern}*`;
+}
+
+function keyList({ keys, cursor }: KeyPage, chosen: string | undefined, choose: (key: string) => void): View {
+  if (keys.length === 0)
+    return emptyNote(cursor === null ? 'No keys were found.' : 'No match so far. Next searches on.');
+  const columns: Column<KeyFacts>[] = [
+    {
+      title: 'Key',
+      class: 'key-name',
+      cell: ({ key }) =>
+        el(
+          'button',
+          { type: 'button', class: 'link', 'aria-current': key === chosen, onClick: () => choose(key) },
+          userText(key),
+        ),
+    },
+    { title: 'Type', cell: ({ type }) => type ?? UNKNOWN },
+    { title: 'Expires', class: 'number', cell: ({ ttlMs }) => expiryText(ttlMs) },
+    { title: 'Size', class: 'number', cell: ({ sizeBytes }) => (sizeBytes === null ? UNKNOWN : sizeText(sizeBytes)) },
+  ];
+  return scrolling('List of keys', table(columns, keys));
+}

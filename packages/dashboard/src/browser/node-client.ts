@@ -1,0 +1,66 @@
+/** Calls the node that served the page. Paths are relative, so that a proxy may serve the page under a prefix. */
+import type { Access, KeyName, KeyPage, KeyQuery, KeyReplicas, Update, ValuePage, ValueQuery } from '../model.ts';
+
+/** The node answered with an error. */
+export class Refusal extends Error {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** The request and the reply of each query. */
+export interface Queries {
+  readonly keys: [KeyQuery, KeyPage];
+  readonly value: [ValueQuery, ValuePage];
+  readonly replicas: [KeyName, KeyReplicas];
+}
+
+/** Credentials are kept only in this object, so reloading the page signs out. */
+export class NodeClient {
+  readonly isSignedIn: boolean;
+  readonly #headers: Record<string, string> = {};
+
+  constructor(credentials?: { readonly user: string; readonly password: string }) {
+    this.isSignedIn = credentials !== undefined;
+    if (credentials === undefined) return;
+    const bytes = new TextEncoder().encode(`${credentials.user}:${credentials.password}`);
+    this.#headers['authorization'] = `Basic ${btoa(String.fromCharCode(...bytes))}`;
+  }
+
+  /** Rejects if the credentials are wrong. */
+  async access(): Promise<Access> {
+    return (await (await this.#fetch('access', {})).json()) as Access;
+  }
+
+  async query<Name extends keyof Queries>(name: Name, request: Queries[Name][0]): Promise<Queries[Name][1]> {
+    const response = await this.#fetch(name, { method: 'POST', body: JSON.stringify(request) });
+    return (await response.json()) as Queries[Name][1];
+  }
+
+  /** Reads the feed until it ends. `EventSource` is not used, because it cannot send credentials in a header. */
+  async follow(signal: AbortSignal, onUpdate: (update: Update) => void): Promise<void> {
+    const { body } = await this.#fetch('feed', { signal });
+    const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+    let unfinished = '';
+    for (let chunk = await reader?.read(); chunk?.done === false; chunk = await reader?.read()) {
+      const events = (unfinished + chunk.value).split('\n\n');
+      unfinished = events.pop() ?? '';
+      for (const event of events) onUpdate(JSON.parse(event.slice('data: '.length)) as Update);
+    }
+  }
+
+  async #fetch(path: string, init: RequestInit): Promise<Response> {
+    const response = await fetch(`page/${path}`, { ...init, headers: this.#headers, cache: 'no-store' });
+    if (response.ok) return response;
+    // A proxy's error page is not JSON. Its parse error counts as a failed connection.
+    const { error } = (await response.json()) as { readonly error: string };
+    throw new Refusal(response.status, error);
+  }
+}
+
+export function failureText(error: unknown): string {
+  return error instanceof Refusal ? error.message : 'The node did not answer.';
+}

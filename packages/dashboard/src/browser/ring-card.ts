@@ -1,0 +1,119 @@
+/** The ring: its picture, a table of its nodes, and the lookup of a key's replicas. */
+import { sizeText } from '@torc/base/quantity-text';
+import type { KeyName, KeyReplicas, NodeState, NodeView, Replica, Snapshot } from '../model.ts';
+import { card, type Column, el, errorNote, scrolling, select, table, textField, type View } from './elements.ts';
+import { latencyText, percentText, rateText, UNKNOWN } from './figures.ts';
+import type { NodeClient } from './node-client.ts';
+import { colourOf, ringPicture } from './ring-picture.ts';
+import { useQuery } from './use-query.ts';
+
+const LOOKUP_EVERY_MS = 2000;
+
+const LOOKUP_HELP = 'Type a key, and the nodes that store it light up with the version that each holds.';
+
+const TONES: Readonly<Record<NodeState, string>> = {
+  up: 'ok',
+  down: 'critical',
+  'not responding': 'warning',
+  starting: 'busy',
+  'catching up': 'busy',
+  rebuilding: 'busy',
+  leaving: 'busy',
+  'out of service': 'warning',
+  quiesced: 'busy',
+};
+
+export interface RingCardProps {
+  readonly client: NodeClient;
+  readonly snapshot: Snapshot;
+  readonly databases: readonly number[];
+  readonly lookup: KeyName;
+  readonly onLookup: (name: KeyName) => void;
+}
+
+export function RingCard({ client, snapshot, databases, lookup, onLookup }: RingCardProps): View {
+  const { nodes, partitions, timeMs } = snapshot;
+  const round = Math.floor(timeMs / LOOKUP_EVERY_MS);
+  const { reply: found, error } = useQuery(client, 'replicas', lookup.key === '' ? null : lookup, round);
+  const form = el(
+    'div',
+    'fields',
+    textField('Find a key’s replicas', {
+      id: 'lookup',
+      type: 'search',
+      value: lookup.key,
+      onInput: ({ currentTarget }) => onLookup({ ...lookup, key: currentTarget.value }),
+    }),
+    select('Database', databases, lookup.db, (db) => onLookup({ ...lookup, db })),
+  );
+  const legend = 'Outside: each node’s share of the replicas, and its CPU load. Inside: the leader of each partition.';
+  return card(
+    'ring',
+    partitions === 0 ? 'Node' : 'Ring',
+    partitions === 0 ? 'One copy of each key' : `${partitions.toLocaleString('en')} partitions`,
+    el(
+      'div',
+      'ring',
+      el('figure', '', ringPicture(snapshot, found), partitions > 0 && el('figcaption', 'muted', legend)),
+      el(
+        'div',
+        'ring-side',
+        scrolling('Nodes', table(nodeColumns(snapshot), nodes)),
+        form,
+        error !== undefined && errorNote(error),
+        found ? replicaList(found, snapshot) : error === undefined && el('p', 'lookup-help muted', LOOKUP_HELP),
+      ),
+    ),
+  );
+}
+
+function nodeColumns({ nodes, partitions }: Snapshot): Column<NodeView>[] {
+  const replicas = nodes.reduce((sum, node) => sum + node.replicas, 0);
+  const placement: Column<NodeView>[] = [
+    { title: 'Share', class: 'number wide', cell: (node) => percentText(node.replicas / replicas) },
+    { title: 'Leads', class: 'number', cell: (node) => node.leads },
+  ];
+  return [
+    { title: 'Node', cell: ({ name, location }, index) => [nodeName(name, index), el('small', 'muted', location)] },
+    { title: 'State', cell: ({ state }) => el('span', `state ${TONES[state]}`, state) },
+    ...(partitions === 0 ? [] : placement),
+    { title: 'Commands/s', class: 'number', cell: ({ load }) => (load ? rateText(load.commandsPerSecond) : UNKNOWN) },
+    { title: 'CPU', class: 'number', cell: ({ load }) => (load ? percentText(load.cores) : UNKNOWN) },
+    { title: 'p99', class: 'number wide', cell: ({ load }) => latencyText(load?.p99Ms ?? null) },
+    { title: 'Disk', class: 'number wide', cell: ({ load }) => (load ? sizeText(load.diskBytes) : UNKNOWN) },
+    { title: 'Memory', class: 'number wide', cell: ({ load }) => (load ? sizeText(load.memoryBytes) : UNKNOWN) },
+  ];
+}
+
+function nodeName(name: string, index: number): View {
+  return el('span', `node-name ${colourOf(index)}`, name);
+}
+
+function replicaList({ slot, partition, replicas }: KeyReplicas, { nodes, self }: Snapshot): View {
+  const items = replicas.map((replica) => {
+    const name = replica.node ?? self;
+    return el(
+      'li',
+      '',
+      nodeName(
+        name,
+        nodes.findIndex((node) => node.name === name),
+      ),
+      replica.node !== null && roleOf(replica),
+      el('code', '', replica.held),
+    );
+  });
+  const place = partition === null ? `Slot ${slot}` : `Slot ${slot}, in partition ${partition}`;
+  return el(
+    'div',
+    'replicas',
+    el('ul', { 'aria-label': 'Replicas' }, ...items),
+    el('p', 'muted', `${place}. A version is shown as its writer, its stamp and its size.`),
+  );
+}
+
+function roleOf({ isLeader, match }: Replica): View {
+  if (isLeader) return el('span', 'state ok', 'leader');
+  if (match === 'unknown') return el('span', 'state', 'not compared');
+  return match === 'same' ? el('span', 'state ok', 'same version') : el('span', 'state warning', 'other version');
+}

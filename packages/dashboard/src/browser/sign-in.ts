@@ -1,0 +1,47 @@
+/** The form that asks for a user and a password. */
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { el, errorNote, textField, type View } from './elements.ts';
+import { failureText, NodeClient, Refusal } from './node-client.ts';
+
+export interface SignInProps {
+  readonly onSignedIn: (client: NodeClient) => void;
+  /** Undefined if the page cannot be used without signing in. */
+  readonly onCancel: (() => void) | undefined;
+}
+
+export function SignIn({ onSignedIn, onCancel }: SignInProps): View {
+  const [error, setError] = useState<string>();
+  const [user, password] = [useRef<HTMLInputElement>(null), useRef<HTMLInputElement>(null)];
+  useEffect(() => {
+    document.title = 'Sign in · Torc';
+    user.current?.focus();
+  }, []);
+  const onSubmit = (event: Event): void => {
+    event.preventDefault();
+    setError(undefined);
+    const client = new NodeClient({ user: user.current?.value || 'default', password: password.current?.value ?? '' });
+    client.access().then(
+      () => onSignedIn(client),
+      (failure: unknown) => {
+        const isWrong = failure instanceof Refusal && failure.status === 401;
+        setError(isWrong ? 'The password is wrong, or the user is unknown or disabled.' : failureText(failure));
+      },
+    );
+  };
+  return el(
+    'main',
+    'sign-in',
+    el(
+      'form',
+      { class: 'card', onSubmit },
+      el('img', { src: 'page/icon.svg', alt: '', width: 44, height: 44 }),
+      el('h1', '', 'Sign in to Torc'),
+      el('p', 'muted', 'The page is read-only, and shows what your user may see.'),
+      textField('User', { ref: user, name: 'user', placeholder: 'default', autocomplete: 'username' }),
+      textField('Password', { ref: password, name: 'password', type: 'password', autocomplete: 'current-password' }),
+      error !== undefined && errorNote(error),
+      el('button', { type: 'submit', class: 'primary' }, 'Sign in'),
+      onCancel && el('button', { type: 'button', onClick: onCancel }, 'Cancel'),
+    ),
+  );
+}

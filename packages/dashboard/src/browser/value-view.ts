@@ -1,0 +1,60 @@
+/** Shows one key's value: a string as text, and a collection as a table with pages. */
+import { sizeText } from '@torc/base/quantity-text';
+import { useEffect, useRef } from 'preact/hooks';
+import type { KeyName, ValuePage } from '../model.ts';
+import { el, emptyNote, errorNote, scrolling, table, userText, type View } from './elements.ts';
+import { expiryText, UNKNOWN } from './figures.ts';
+import type { NodeClient } from './node-client.ts';
+import { usePaging, useQuery } from './use-query.ts';
+
+export interface ValueViewProps {
+  readonly client: NodeClient;
+  readonly name: KeyName;
+  /** A change reads the value again. */
+  readonly round: number;
+  readonly onLocate: ((name: KeyName) => void) | undefined;
+}
+
+export function ValueView({ client, name, round, onLocate }: ValueViewProps): View {
+  const paging = usePaging(name.key);
+  const { reply, error } = useQuery(client, 'value', { ...name, cursor: paging.cursor }, round);
+  const box = useRef<HTMLDivElement>(null);
+  // On a phone the value is below the list, and may be off the screen.
+  useEffect(() => {
+    box.current?.scrollIntoView({ block: 'nearest' });
+  }, [reply === undefined]);
+  return el(
+    'div',
+    { class: 'value', ref: box },
+    el(
+      'div',
+      'value-head',
+      el('h3', 'grow', userText(name.key)),
+      onLocate && el('button', { type: 'button', onClick: () => onLocate(name) }, 'Show replicas'),
+    ),
+    error !== undefined && errorNote(error),
+    reply &&
+      (reply.type === 'none'
+        ? emptyNote('The key no longer exists.')
+        : [facts(reply), scrolling('Value', content(reply))]),
+    paging.buttons(reply?.cursor ?? null),
+  );
+}
+
+function facts({ type, length, ttlMs, sizeBytes }: ValuePage): View {
+  const entries = [
+    ['Type', type],
+    [type === 'string' ? 'Bytes' : 'Elements', length.toLocaleString('en')],
+    ['Stored size', sizeBytes === null ? UNKNOWN : sizeText(sizeBytes)],
+    ['Expires', expiryText(ttlMs)],
+  ];
+  return el('dl', '', ...entries.map(([term, text]) => el('div', '', el('dt', 'muted', term), el('dd', '', text))));
+}
+
+function content({ columns, rows }: ValuePage): View {
+  if (columns.length === 0) return el('pre', '', userText(rows[0]?.[0] ?? ''));
+  return table(
+    columns.map((title, at) => ({ title, cell: (row: readonly string[]) => userText(row[at] ?? '') })),
+    rows,
+  );
+}

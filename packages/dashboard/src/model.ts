@@ -1,0 +1,191 @@
+/**
+ * The JSON that a node sends to its live page. Both come from the same release, so this is not a public interface.
+ *
+ * Keys and values are already text: printable ones as they are, and all others in quotes with `\xNN` escapes. The page
+ * names a key by sending the same text back. Times are in ms since 1970, by the node's clock.
+ */
+
+/** The reply of `GET /page/access`. With `optional`, the page works as `default`, but the node has other users too. */
+export interface Access {
+  readonly signIn: 'required' | 'optional' | 'none';
+}
+
+/** One server-sent event of `GET /page/feed`. */
+export interface Update {
+  readonly user: string;
+  readonly databases: readonly number[];
+  /** Null if the user may not run TORC.STATUS. */
+  readonly snapshot: Snapshot | null;
+  /** The samples that are new or have changed, oldest first. They replace all samples from their first time on. */
+  readonly samples: readonly Sample[];
+}
+
+export interface Snapshot extends Overview {
+  /** These lists are null if the user may not run the command that reports them. */
+  readonly hotKeys: readonly HotKey[] | null;
+  readonly slowCommands: readonly SlowCommand[] | null;
+  readonly autoscaler: Autoscaler | null;
+}
+
+/** The part of a snapshot that is the same for all users. */
+export interface Overview {
+  readonly timeMs: number;
+  /** The name of the node that serves the page. */
+  readonly self: string;
+  readonly version: string;
+  readonly headline: Headline;
+  readonly nodes: readonly NodeView[];
+  /** The number of partitions of all databases, or 0 on a standalone node. */
+  readonly partitions: number;
+  /** The leaders of equal parts of the sharded hash space, as indexes into `nodes`, or -1 where there is none. */
+  readonly leaders: readonly number[];
+  readonly tasks: readonly Task[];
+}
+
+export interface Headline {
+  /** `busy` is a state that ends without an operator's help. */
+  readonly tone: 'ok' | 'busy' | 'warning' | 'critical';
+  readonly sentence: string;
+  readonly advice: string;
+  /** Further problems, each with its remedy. */
+  readonly more: readonly string[];
+}
+
+export type NodeState =
+  | 'up'
+  | 'down'
+  | 'not responding'
+  | 'starting'
+  | 'catching up'
+  | 'rebuilding'
+  | 'leaving'
+  | 'out of service'
+  | 'quiesced';
+
+export interface NodeView {
+  readonly name: string;
+  /** The data centre and rack. Empty if all nodes have the same. */
+  readonly location: string;
+  readonly state: NodeState;
+  readonly replicas: number;
+  readonly leads: number;
+  /** The time since the node last showed a sign of life. */
+  readonly silentMs: number;
+  /** A lower bound on the writes that the node lacks. */
+  readonly missedWrites: number;
+  /** Null if the node sent no report. */
+  readonly load: Load | null;
+}
+
+export interface Load {
+  readonly commandsPerSecond: number;
+  readonly errorsPerSecond: number;
+  /** The processor time in cores: 0.5 is half of one core. */
+  readonly cores: number;
+  /** Null if there were too few commands for an estimate. */
+  readonly p99Ms: number | null;
+  readonly diskBytes: number;
+  readonly memoryBytes: number;
+}
+
+/** One point of the charts. Rates are sums over the nodes, and the other figures are those of the highest node. */
+export interface Sample extends Omit<Load, 'cores'> {
+  readonly timeMs: number;
+}
+
+export const HISTORY_MS: number = 3_600_000;
+
+/** Background work: a membership change, a catch-up, a repair, or the delivery of hints. */
+export interface Task {
+  readonly title: string;
+  /** The plural name of the things that `done` and `total` count. */
+  readonly unit: string;
+  readonly done: number;
+  readonly total: number;
+  /** Null until the work has advanced, and while it is blocked. */
+  readonly endMs: number | null;
+  readonly waitsFor: string | null;
+}
+
+export interface KeyName {
+  readonly db: number;
+  readonly key: string;
+}
+
+export interface HotKey extends KeyName {
+  readonly perSecond: number;
+}
+
+export interface SlowCommand {
+  readonly node: string;
+  readonly timeMs: number;
+  readonly tookMs: number;
+  readonly command: string;
+}
+
+export interface Autoscaler {
+  /** Whether a node that reports has a scaling policy. */
+  readonly isConfigured: boolean;
+  /** Newest first. */
+  readonly decisions: readonly { readonly timeMs: number; readonly text: string }[];
+}
+
+/** The reply of `POST /page/replicas`, whose body is a `KeyName`. */
+export interface KeyReplicas {
+  readonly slot: number;
+  /** The key's place in the hash space, from 0 to 1. */
+  readonly position: number;
+  /** Null on a standalone node, and in an unsharded database. */
+  readonly partition: number | null;
+  readonly replicas: readonly Replica[];
+}
+
+export interface Replica {
+  /** Null on a standalone node. */
+  readonly node: string | null;
+  readonly isLeader: boolean;
+  /** Compares the replica's versions with the leader's. */
+  readonly match: 'same' | 'differs' | 'unknown';
+  /** The versions, such as `n1:129 5 bytes`, or the reason why there are none. */
+  readonly held: string;
+}
+
+export const KEY_TYPES = ['string', 'hash', 'list', 'set', 'zset', 'stream'] as const;
+
+/** The body of `POST /page/keys`. */
+export interface KeyQuery {
+  readonly db: number;
+  readonly pattern: string;
+  readonly type: (typeof KEY_TYPES)[number] | null;
+  /** Null for the first page. */
+  readonly cursor: string | null;
+}
+
+export interface KeyPage {
+  readonly keys: readonly KeyFacts[];
+  /** Null after the last page. */
+  readonly cursor: string | null;
+}
+
+/** A fact is null if the user may not run the command that reports it. */
+export interface KeyFacts {
+  readonly key: string;
+  readonly type: string | null;
+  /** The time left, or -1 if the key does not expire. */
+  readonly ttlMs: number | null;
+  readonly sizeBytes: number | null;
+}
+
+/** The body of `POST /page/value`. */
+export interface ValueQuery extends KeyName {
+  readonly cursor: string | null;
+}
+
+export interface ValuePage extends KeyFacts {
+  /** The number of bytes of a string, or of elements of a collection. */
+  readonly length: number;
+  /** The titles of a collection's columns. A string has none, and its value is the only cell. */
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+  readonly cursor: string | null;
+}

@@ -1,0 +1,62 @@
+/** Merges the members' hot keys, slow commands and scaling decisions, and removes what a user may not see. */
+import { groupBy } from '@torc/base/group-by';
+import type { Rights } from '@torc/commands/acl/rights';
+import type { Autoscaler, HotKey, SlowCommand, Snapshot } from '@torc/dashboard/model';
+import { keyNamed } from '../../admin/heat/sampled-keys.ts';
+import type { ReportDetails } from '../../health/member-report.ts';
+import { cellText, quoted } from '../../shown-bytes.ts';
+
+const ROWS = 6;
+
+/** The nodes' details, by node name. */
+export type Details = ReadonlyMap<string, ReportDetails>;
+
+export function activityFor(
+  rights: Rights,
+  details: Details,
+  databases: readonly number[],
+): Pick<Snapshot, 'hotKeys' | 'slowCommands' | 'autoscaler'> {
+  // The slow log truncates arguments and omits the database, so its entries cannot be checked key by key.
+  const readsAllKeys = databases.every((db) => rights.readable(db) === undefined);
+  return {
+    hotKeys: rights.allows('torc.hot') ? hotKeys(details, rights) : null,
+    slowCommands: rights.allows('slowlog|get') ? slowCommands(details, readsAllKeys) : null,
+    autoscaler: rights.allows('torc.autoscale') ? autoscaler(details) : null,
+  };
+}
+
+function hotKeys(details: Details, rights: Rights): HotKey[] {
+  const reported = [...details.values()].flatMap((one) => one.hotKeys);
+  return [...groupBy(reported, ({ name }) => name)]
+    .map(([name, same]) => ({ ...keyNamed(name), perSecond: same.reduce((sum, one) => sum + one.perSecond, 0) }))
+    .filter(({ db, key }) => rights.readable(db)?.(key, 0, key.length) ?? true)
+    .sort((a, b) => b.perSecond - a.perSecond)
+    .slice(0, ROWS)
+    .map(({ db, key, perSecond }) => ({ db, key: cellText(key), perSecond }));
+}
+
+function slowCommands(details: Details, showsArguments: boolean): SlowCommand[] {
+  const entries = [...details].flatMap(([node, one]) => one.slowCommands.map((entry) => ({ node, ...entry })));
+  return newest(entries).map(({ node, timeMs, tookUs, args, hasMoreArgs }) => {
+    const shown = showsArguments ? args : args.slice(0, 1);
+    const rest = hasMoreArgs || shown.length < args.length ? ['…'] : [];
+    return { node, timeMs, tookMs: tookUs / 1000, command: [...shown.map(argumentText), ...rest].join(' ') };
+  });
+}
+
+function argumentText(arg: string): string {
+  const bytes = Buffer.from(arg, 'latin1');
+  return arg.includes(' ') ? quoted(bytes) : cellText(bytes);
+}
+
+function autoscaler(details: Details): Autoscaler {
+  const all = [...details.values()];
+  return {
+    isConfigured: all.some(({ decisions }) => decisions !== undefined),
+    decisions: newest(all.flatMap(({ decisions = [] }) => decisions)),
+  };
+}
+
+function newest<T extends { readonly timeMs: number }>(entries: T[]): T[] {
+  return entries.sort((a, b) => b.timeMs - a.timeMs).slice(0, ROWS);
+}

@@ -1,0 +1,48 @@
+/** Sends the feed to one page as server-sent events. The user's rights are looked up again for each event. */
+import type { ServerResponse } from 'node:http';
+import type { Rights } from '@torc/commands/acl/rights';
+import type { Update } from '@torc/dashboard/model';
+import type { ServerInfo } from '../../admin/server-info.ts';
+import type { Caller } from '../caller.ts';
+import { HttpError } from '../http-error.ts';
+import { SAFE_HEADERS } from '../responses.ts';
+import { activityFor } from './activity.ts';
+import type { Feed, Viewer } from './feed.ts';
+
+/** Published in `docs/reference/limits.md`. */
+export const MAX_VIEWERS = 64;
+
+/** `x-accel-buffering` keeps nginx from holding events back. */
+const HEADERS = { ...SAFE_HEADERS, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' };
+
+export function streamFeed(feed: Feed, info: ServerInfo, caller: Caller, outgoing: ServerResponse): void {
+  if (feed.viewers >= MAX_VIEWERS) {
+    throw new HttpError('OVERLOADED', `${MAX_VIEWERS} pages are open on this node: close one, or use another node`);
+  }
+  const user = Buffer.from(caller.user, 'latin1').toString();
+  let sentUntilMs = 0;
+  const viewer: Viewer = ({ overview, details }) => {
+    const rights = rightsOf(info, caller);
+    // A slow reader misses events instead of making the node queue them. Each event contains the whole state.
+    if (rights === undefined || outgoing.writableNeedDrain) return;
+    const databases = info.node.buckets.map(({ db }) => db);
+    const snapshot = rights.allows('torc.status') ? { ...overview, ...activityFor(rights, details, databases) } : null;
+    const samples = snapshot === null ? [] : feed.history.since(sentUntilMs);
+    sentUntilMs = samples.at(-1)?.timeMs ?? 0;
+    outgoing.write(`data: ${JSON.stringify({ user, databases, snapshot, samples } satisfies Update)}\n\n`);
+  };
+  const end = (): void => {
+    feed.remove(viewer);
+    outgoing.end();
+  };
+  const { signal } = caller;
+  outgoing.writeHead(200, HEADERS).flushHeaders();
+  if (signal.aborted || outgoing.req.method === 'HEAD') return end();
+  signal.addEventListener('abort', end, { once: true });
+  feed.add(viewer);
+}
+
+/** Returns `undefined` if the user has been deleted. */
+export function rightsOf({ access }: ServerInfo, { user }: Caller): Rights | undefined {
+  return access.users.find(user)?.rights;
+}

@@ -1,0 +1,115 @@
+/** Chooses the sentence at the top of the page: the most urgent fact, and what to do about it. */
+import { countText, durationText } from '@torc/base/quantity-text';
+import type { Headline, NodeView, Task } from '@torc/dashboard/model';
+
+const MAX_NAMES = 3;
+const MAX_PROBLEMS = 8;
+
+/**
+ * Replicas without a leader are a problem only after this long. A membership change causes one election after another,
+ * so it is given more time.
+ */
+const ELECTION_MS = { usual: 10_000, duringChange: 60_000 };
+
+/** The optional fields concern rings only. */
+export interface Condition {
+  readonly nodes: readonly Pick<NodeView, 'name' | 'state' | 'silentMs' | 'missedWrites'>[];
+  /** The problems of the nodes that are not down, as `torc status` prints them: a fact, a colon and the remedy. */
+  readonly problems: readonly string[];
+  /** The number of partitions in which half or more of the replicas are on nodes that are down. */
+  readonly withoutMajority?: number;
+  /** For how long there have been replicas without a leader. */
+  readonly leaderlessMs?: number;
+  /** The membership changes in progress. */
+  readonly changes?: readonly Pick<Task, 'title' | 'done' | 'total' | 'waitsFor'>[];
+  /** The members that are up, but cannot report their problems. */
+  readonly unchecked?: readonly string[];
+}
+
+export function headlineOf(condition: Condition): Headline {
+  const headline = mostUrgent(condition);
+  const { unchecked = [] } = condition;
+  const note = `This page cannot check ${namesOf(unchecked)}, whose release is older: run torc status`;
+  return { ...headline, more: [...headline.more.slice(0, MAX_PROBLEMS), ...(unchecked.length > 0 ? [note] : [])] };
+}
+
+function mostUrgent({ nodes, problems, withoutMajority = 0, leaderlessMs = 0, changes = [] }: Condition): Headline {
+  const isElecting = leaderlessMs < ELECTION_MS[changes.length > 0 ? 'duringChange' : 'usual'];
+  const known = problems.filter((problem) => !(isElecting && problem.includes(' has no leader for ')));
+  const [passing, lasting] = [known.filter(endsByItself), known.filter((problem) => !endsByItself(problem))];
+  const all = [...lasting, ...passing];
+  const down = nodes.filter(({ state }) => state === 'down');
+  if (down.length > 0) return { ...outage(down, withoutMajority), more: all };
+  if (lasting.length > 0) return fromProblems('warning', all, nodes);
+  const change = changes.find(({ waitsFor }) => waitsFor !== null) ?? changes[0];
+  if (change?.waitsFor === null) return busy(`${change.title} has moved ${change.done} of ${change.total} replicas.`);
+  if (change !== undefined) {
+    return {
+      tone: 'warning',
+      sentence: `${change.title} is waiting.`,
+      advice: `It waits for ${change.waitsFor}.`,
+      more: all,
+    };
+  }
+  const late = nodes.filter(({ state }) => state === 'catching up' || state === 'starting');
+  if (late.length > 0)
+    return busy(
+      `${namesOf(late.map(({ name }) => name))} ${late.length === 1 ? 'is' : 'are'} catching up${lackOf(late)}.`,
+    );
+  if (passing.length > 0) return fromProblems('busy', all, nodes);
+  if (known.length < problems.length) return busy('The nodes are electing leaders.');
+  const up = nodes.length === 1 ? 'The node is up' : `All ${nodes.length} nodes are up`;
+  return { tone: 'ok', sentence: 'All is well.', advice: `${up}. There is nothing to do.`, more: [] };
+}
+
+function busy(sentence: string): Headline {
+  return { tone: 'busy', sentence, advice: 'There is nothing to do: this ends by itself.', more: [] };
+}
+
+function outage(down: Condition['nodes'], withoutMajority: number): Omit<Headline, 'more'> {
+  const isOne = down.length === 1;
+  const span = durationText(Math.min(...down.map(({ silentMs }) => silentMs)) / 1000);
+  const fact = `${namesOf(down.map(({ name }) => name))} ${isOne ? 'has' : 'have'} been down for ${span}.`;
+  const start = `Start ${isOne ? 'it' : 'them'} again, or check the network.`;
+  if (withoutMajority > 0) {
+    return {
+      tone: 'critical',
+      sentence: `${fact} ${countText(withoutMajority, 'partition')} ${withoutMajority === 1 ? 'has' : 'have'} no majority.`,
+      advice: `${start} Until then, commands that need a leader fail in those partitions.`,
+    };
+  }
+  return {
+    tone: 'warning',
+    sentence: `${fact} Nothing is lost${lackOf(down)}.`,
+    advice: `${start} If ${isOne ? 'it' : 'a node'} is gone for good, run torc replace or torc remove.`,
+  };
+}
+
+function fromProblems(
+  tone: Headline['tone'],
+  [first = '', ...more]: readonly string[],
+  nodes: Condition['nodes'],
+): Headline {
+  const [fact = '', ...remedy] = first.split(': ');
+  const sentenceOf = (text: string): string => {
+    const beginsWithName = nodes.some(({ name }) => text.startsWith(`${name} `));
+    return `${beginsWithName ? text : text.charAt(0).toUpperCase() + text.slice(1)}.`;
+  };
+  return { tone, sentence: sentenceOf(fact), advice: remedy.length === 0 ? '' : sentenceOf(remedy.join(': ')), more };
+}
+
+function endsByItself(problem: string): boolean {
+  return /: (wait|it is waiting|it will) /.test(problem);
+}
+
+function lackOf(nodes: Condition['nodes']): string {
+  const writes = Math.max(...nodes.map(({ missedWrites }) => missedWrites));
+  return writes === 0
+    ? ''
+    : `; ${nodes.length === 1 ? 'it lacks' : 'they lack'} at least ${countText(writes, 'write')}`;
+}
+
+function namesOf(names: readonly string[]): string {
+  if (names.length > MAX_NAMES) return `${names.length} nodes`;
+  return names.length === 1 ? names.join() : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+}

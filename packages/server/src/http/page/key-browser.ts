@@ -1,0 +1,146 @@
+/** Lists keys and reads values one page at a time, with ordinary commands, so that the user's rights apply. */
+import type { Rights } from '@torc/commands/acl/rights';
+import type { KeyFacts, KeyPage, KeyQuery, ValuePage, ValueQuery } from '@torc/dashboard/model';
+import type { Reply } from '@torc/wire/resp/reply';
+import { cellBytes, cellText, printable, textOf } from '../../shown-bytes.ts';
+import type { Caller } from '../caller.ts';
+
+const PAGE_KEYS = 25;
+const PAGE_ELEMENTS = 50;
+const STRING_BYTES = 16 * 1024;
+const ELEMENT_BYTES = 512;
+const ENTRY_FIELDS = 32;
+
+/** A search for rare keys doubles its COUNT in each round, and returns its cursor after this many. */
+const SCAN_ROUNDS = 8;
+
+type Run = (...args: (string | Uint8Array)[]) => Promise<Reply>;
+type Rows = Pick<ValuePage, 'rows' | 'cursor'>;
+
+interface TypeReader {
+  readonly lengthCommand: string;
+  readonly columns: readonly string[];
+  read(run: Run, key: Uint8Array, cursor: string | null, length: number): Promise<Rows>;
+}
+
+/** By the names that TYPE returns. */
+const READERS: Readonly<Record<string, TypeReader>> = {
+  string: { lengthCommand: 'STRLEN', columns: [], read: readString },
+  hash: { lengthCommand: 'HLEN', columns: ['Field', 'Value'], read: byCursor('HSCAN', 2) },
+  set: { lengthCommand: 'SCARD', columns: ['Member'], read: byCursor('SSCAN', 1) },
+  list: { lengthCommand: 'LLEN', columns: ['Index', 'Element'], read: byRank('LRANGE') },
+  zset: { lengthCommand: 'ZCARD', columns: ['Rank', 'Member', 'Score'], read: byRank('ZRANGE', 'WITHSCORES') },
+  stream: { lengthCommand: 'XLEN', columns: ['ID', 'Fields'], read: readStream },
+};
+
+export async function keyPage(
+  caller: Caller,
+  rights: Rights,
+  { db, pattern, type, cursor }: KeyQuery,
+): Promise<KeyPage> {
+  // Unlike SCAN, TORC.SCAN covers the whole ring with any `--key-scope`.
+  const command = rights.allows('torc.scan') ? 'TORC.SCAN' : 'SCAN';
+  const filter = ['MATCH', cellBytes(pattern), ...(type === null ? [] : ['TYPE', type])];
+  const keys: Uint8Array[] = [];
+  let next = cursor ?? '0';
+  for (let round = 0; round < SCAN_ROUNDS && keys.length < PAGE_KEYS; round += 1) {
+    const reply = await caller.run([command, next, 'COUNT', String(PAGE_KEYS * 2 ** round), ...filter], { db });
+    const [after, found] = reply as [Uint8Array, Uint8Array[]];
+    keys.push(...found);
+    next = cellText(after);
+    if (next === '0') break;
+  }
+  const facts = await factsOf(
+    caller,
+    rights,
+    db,
+    keys.sort((a, b) => Buffer.compare(a, b)),
+  );
+  return { keys: facts.filter((one) => one.type !== 'none'), cursor: next === '0' ? null : next };
+}
+
+export async function valuePage(
+  caller: Caller,
+  rights: Rights,
+  { db, key: name, cursor }: ValueQuery,
+): Promise<ValuePage> {
+  const key = cellBytes(name);
+  const run: Run = (...args) => caller.run(args, { db });
+  const type = (await run('TYPE', key)) as string;
+  const [facts] = (await factsOf(caller, rights, db, [key])) as [KeyFacts];
+  const reader = READERS[type];
+  if (reader === undefined) return { ...facts, type, length: 0, columns: [], rows: [], cursor: null };
+  const length = Number(await run(reader.lengthCommand, key));
+  return { ...facts, type, length, columns: reader.columns, ...(await reader.read(run, key, cursor, length)) };
+}
+
+async function factsOf(caller: Caller, rights: Rights, db: number, keys: readonly Uint8Array[]): Promise<KeyFacts[]> {
+  // Skip what the user may not run, because each denial would add an entry to the ACL log.
+  const ask = (name: string): Promise<Reply[]> | Reply[] =>
+    rights.allows(name)
+      ? caller.pipeline(
+          keys.map((key) => [...name.split('|'), key]),
+          { db },
+        )
+      : [];
+  const [types, ttls, sizes] = [await ask('type'), await ask('pttl'), await ask('memory|usage')];
+  const numberOf = (reply: Reply | undefined): number | null =>
+    typeof reply === 'number' || typeof reply === 'bigint' ? Number(reply) : null;
+  return keys.map((key, at) => {
+    const type = types[at];
+    return {
+      key: cellText(key),
+      type: typeof type === 'string' ? type : null,
+      ttlMs: numberOf(ttls[at]),
+      sizeBytes: numberOf(sizes[at]),
+    };
+  });
+}
+
+async function readString(run: Run, key: Uint8Array, _: string | null, length: number): Promise<Rows> {
+  const head = (await run('GETRANGE', key, '0', String(STRING_BYTES - 1))) as Uint8Array;
+  return { rows: [[shortened(head, length, printable)]], cursor: null };
+}
+
+function byCursor(command: string, width: number): TypeReader['read'] {
+  return async (run, key, cursor) => {
+    const reply = await run(command, key, cursor ?? '0', 'COUNT', String(PAGE_ELEMENTS));
+    const [after, parts] = reply as [Uint8Array, Uint8Array[]];
+    const next = cellText(after);
+    return { rows: rowsOf(parts, width), cursor: next === '0' ? null : next };
+  };
+}
+
+/** Each of `options` adds a column to the reply. */
+function byRank(command: string, ...options: string[]): TypeReader['read'] {
+  return async (run, key, cursor, length) => {
+    const first = Number(cursor ?? 0);
+    const end = first + PAGE_ELEMENTS;
+    const parts = (await run(command, key, String(first), String(end - 1), ...options)) as Uint8Array[];
+    const rows = rowsOf(parts, 1 + options.length).map((row, at) => [String(first + at), ...row]);
+    return { rows, cursor: end < length ? String(end) : null };
+  };
+}
+
+async function readStream(run: Run, key: Uint8Array, cursor: string | null): Promise<Rows> {
+  // One more entry is read, whose ID is the next cursor.
+  const reply = await run('XRANGE', key, cursor ?? '-', '+', 'COUNT', String(PAGE_ELEMENTS + 1));
+  const rows = (reply as [Uint8Array, Uint8Array[]][]).map(([id, parts]) => {
+    const fields = rowsOf(parts.slice(0, 2 * ENTRY_FIELDS), 2).map((pair) => pair.join(': '));
+    return [cellText(id), [...fields, ...(parts.length > 2 * ENTRY_FIELDS ? ['…'] : [])].join('\n')];
+  });
+  return { rows: rows.slice(0, PAGE_ELEMENTS), cursor: rows[PAGE_ELEMENTS]?.[0] ?? null };
+}
+
+function rowsOf(parts: readonly Uint8Array[], width: number): string[][] {
+  const cells = parts.map((part) => shortened(part.subarray(0, ELEMENT_BYTES), part.length, cellText));
+  return Array.from({ length: cells.length / width }, (_, at) => cells.slice(at * width, (at + 1) * width));
+}
+
+/** Formats the first bytes of a value of `length` bytes. Text is not cut in the middle of a character. */
+function shortened(head: Uint8Array, length: number, format: (bytes: Uint8Array) => string): string {
+  if (head.length >= length) return format(head);
+  const ends = [0, 1, 2, 3].map((cut) => head.subarray(0, head.length - cut));
+  const shown = ends.find((bytes) => textOf(bytes) !== undefined) ?? head;
+  return `${format(shown)}… (${(length - shown.length).toLocaleString('en')} more bytes)`;
+}

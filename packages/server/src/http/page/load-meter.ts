@@ -1,0 +1,50 @@
+/** Turns the counters in the nodes' consecutive reports into rates. */
+import type { Load } from '@torc/dashboard/model';
+import type { MemberReport } from '../../health/member-report.ts';
+
+/** A rate over a shorter time would be mostly noise, so the previous one is repeated. */
+const MIN_SPAN_MS = 500;
+
+type Rates = Pick<Load, 'commandsPerSecond' | 'errorsPerSecond' | 'cores'>;
+
+interface Reading {
+  readonly report: MemberReport;
+  readonly rates: Rates;
+}
+
+export class LoadMeter {
+  #readings: ReadonlyMap<string, Reading> = new Map();
+
+  /** Returns each node's load. The rates are 0 for a node that has restarted or was absent from the previous call. */
+  measure(reports: ReadonlyMap<string, MemberReport>): Map<string, Load> {
+    const readings = new Map<string, Reading>();
+    const loads = new Map<string, Load>();
+    for (const [node, report] of reports) {
+      const reading = nextReading(this.#readings.get(node), report);
+      const { p99Ms, diskBytes, residentBytes } = report;
+      readings.set(node, reading);
+      loads.set(node, { ...reading.rates, p99Ms: p99Ms || null, diskBytes, memoryBytes: residentBytes });
+    }
+    this.#readings = readings;
+    return loads;
+  }
+}
+
+function nextReading(before: Reading | undefined, report: MemberReport): Reading {
+  if (before?.report.runId !== report.runId) {
+    return { report, rates: { commandsPerSecond: 0, errorsPerSecond: 0, cores: 0 } };
+  }
+  const spanMs = report.monotonicMs - before.report.monotonicMs;
+  if (spanMs < MIN_SPAN_MS) return before;
+  // CONFIG RESETSTAT makes a counter go down.
+  const perMs = (counter: 'commands' | 'errors' | 'cpuMs'): number =>
+    Math.max(0, report[counter] - before.report[counter]) / spanMs;
+  return {
+    report,
+    rates: {
+      commandsPerSecond: 1000 * perMs('commands'),
+      errorsPerSecond: 1000 * perMs('errors'),
+      cores: perMs('cpuMs'),
+    },
+  };
+}

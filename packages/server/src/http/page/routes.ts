@@ -1,0 +1,76 @@
+/**
+ * The routes of the live page. None of them changes data. The queries about keys use POST, so that key names stay out
+ * of URLs and of proxies' logs.
+ */
+import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
+import type { Rights } from '@torc/commands/acl/rights';
+import { type Access, KEY_TYPES } from '@torc/dashboard/model';
+import { z } from 'zod';
+import { cellBytes } from '../../shown-bytes.ts';
+import type { Caller } from '../caller.ts';
+import type { HttpApp, HttpContext } from '../context.ts';
+import { HttpError } from '../http-error.ts';
+import { jsonResponse } from '../responses.ts';
+import { rightsOf, streamFeed } from './event-stream.ts';
+import { Feed } from './feed.ts';
+import { keyPage, valuePage } from './key-browser.ts';
+import { replicasOf } from './key-replicas.ts';
+import { PAGE_FILES, PageFiles } from './page-files.ts';
+
+const db = z.int().min(0);
+const cursor = z
+  .string()
+  .regex(/^\d{1,20}(-\d{1,20})?$/)
+  .nullable();
+const KEY_NAME = z.object({ db, key: z.string() });
+const VALUE_QUERY = z.object({ db, key: z.string(), cursor });
+const KEY_QUERY = z.object({ db, pattern: z.string(), type: z.enum(KEY_TYPES).nullable(), cursor });
+
+export function mountPage(app: HttpApp, { info, closing }: HttpContext): void {
+  const files = new PageFiles();
+  const feed = new Feed(info, closing);
+  for (const file of PAGE_FILES) app.get(file.path, ({ env }) => files.response(file, env.incoming.headers));
+
+  // Without credentials this succeeds even if the node needs a password, so that the page can ask for one.
+  app.get('/page/access', async ({ env }) => {
+    if (env.incoming.headers.authorization !== undefined) await env.authenticate();
+    const { users } = info.access;
+    const { isOn, isNopass } = users.default.user;
+    const signIn = users.isUnused ? 'none' : isOn && isNopass ? 'optional' : 'required';
+    return jsonResponse(JSON.stringify({ signIn } satisfies Access));
+  });
+
+  app.get('/page/feed', async ({ env }) => {
+    streamFeed(feed, info, await env.authenticate(), env.outgoing);
+    return RESPONSE_ALREADY_SENT;
+  });
+
+  const query = <T>(
+    path: string,
+    schema: z.ZodType<T>,
+    answer: (caller: Caller, rights: Rights, body: T) => Promise<unknown>,
+  ): void => {
+    app.post(path, async ({ env }) => {
+      const caller = await env.authenticate();
+      const body = parsed(schema, await env.body());
+      const rights = rightsOf(info, caller);
+      if (rights === undefined) throw new HttpError('NOAUTH', 'the user has been deleted: sign in again');
+      return jsonResponse(JSON.stringify(await answer(caller, rights, body)));
+    });
+  };
+  query('/page/keys', KEY_QUERY, keyPage);
+  query('/page/value', VALUE_QUERY, valuePage);
+  query('/page/replicas', KEY_NAME, async (caller, _, { db, key }) => {
+    const lines = (await caller.run(['TORC.EXPLAIN', cellBytes(key)], { db })) as Uint8Array[];
+    return replicasOf(lines.map((line) => Buffer.from(line).toString()));
+  });
+}
+
+function parsed<T>(schema: z.ZodType<T>, body: Buffer): T {
+  try {
+    return schema.parse(JSON.parse(body.toString()));
+  } catch (error) {
+    if (!(error instanceof SyntaxError || error instanceof z.ZodError)) throw error;
+    throw new HttpError('ERR', 'the body is not a query of the live page: reload the page');
+  }
+}

@@ -1,0 +1,166 @@
+/** The live page in Chromium, against real nodes. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { PageFeed, pageUrlOf } from '@torc/testkit/clients/page-feed';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { launchChromium, needsChromium } from '@torc/testkit/processes/chromium';
+import { freePorts } from '@torc/testkit/processes/free-ports';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
+import type { Browser } from 'playwright-core';
+import { Visit } from './visit.ts';
+
+const SCRIPT = '<script>alert(1)</script><img src=x onerror=alert(2)>';
+
+/** Bytes that are used as a key and as its value, and the text that the page must show for them. */
+const HOSTILE: readonly (readonly [bytes: string | Buffer, shown?: string])[] = [
+  [SCRIPT],
+  [`a'b"c/../%2F%zz?d#e&amp;\\`],
+  ['שלום עולם'],
+  ['"quoted"\0', String.raw`"\"quoted\"\x00"`],
+  ['a\r\n\ndata: 1\u001b[31m', String.raw`"a\r\n\ndata: 1\x1b[31m"`],
+  ['gpj.\u202eexe\u200f', String.raw`"gpj.\xe2\x80\xaeexe\xe2\x80\x8f"`],
+  [Buffer.of(0xff, 0xc3, 0x3c), String.raw`"\xff\xc3<"`],
+];
+
+describe('the live page', { skip: needsChromium, timeout: 600_000 }, () => {
+  let browser: Browser;
+  let ring: TorcRing;
+  let client: RawClient;
+  let url = '';
+
+  before(async () => {
+    ring = await TorcRing.start(3, undefined, '--http-port', '0');
+    client = await RawClient.connect(ring.node(1).port);
+    url = pageUrlOf(ring.node(1));
+    browser = await launchChromium();
+  });
+  after(() => Promise.all([browser?.close(), ring?.[Symbol.asyncDispose]()]));
+
+  test('hostile keys and values stay text', async () => {
+    for (const [bytes] of HOSTILE) await client.command('SET', bytes, bytes);
+    await using visit = await Visit.begin(browser, url);
+    const keys = visit.card('Keys');
+    for (const [bytes, shown = String(bytes)] of HOSTILE) {
+      await keys.getByRole('button', { name: shown, exact: true }).click();
+      await keys.getByRole('heading', { name: shown, exact: true }).waitFor();
+      assert.equal(await keys.locator('pre').textContent(), shown);
+    }
+    await keys.getByRole('button', { name: 'Show replicas' }).click();
+    await visit
+      .card('Ring')
+      .getByText(/ 3 bytes$/)
+      .first()
+      .waitFor();
+
+    // The hot key and the slow command come from another member.
+    using other = await RawClient.connect(ring.node(2).port);
+    await other.command('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
+    await until('the key is hot', 60_000, async () => {
+      await Promise.all(Array.from({ length: 50 }, () => other.command('GET', SCRIPT)));
+      return (await visit.card('Hot keys').getByText(SCRIPT).isVisible()) || undefined;
+    });
+    await visit.card('Slow commands').getByText(`GET "${SCRIPT}"`).first().waitFor();
+    assert.equal(await visit.page.locator('main img, main script').count(), 0);
+    assert.deepEqual(visit.faults, []);
+  });
+
+  test('it finds replicas and values by keyboard, and is accessible', async () => {
+    await client.command('HSET', 'user:1', 'name', 'Ada');
+    await using visit = await Visit.begin(browser, url);
+    const { keyboard } = visit.page;
+    await visit.says('All is well.');
+    await visit.tabTo(visit.page.getByLabel('Find a key’s replicas'));
+    await keyboard.type('user:1');
+    const replicas = visit.page.getByRole('list', { name: 'Replicas' }).getByRole('listitem');
+    await replicas
+      .filter({ hasText: /same version.*n\d:\d+ hash/ })
+      .nth(1)
+      .waitFor();
+    assert.equal(await replicas.filter({ hasText: 'leader' }).count(), 1);
+    assert.equal(await visit.page.locator('.picture .lit').count(), 3);
+
+    await visit.tabTo(visit.page.getByLabel('Prefix or pattern'));
+    await keyboard.type('user');
+    await visit.card('Keys').getByText('script').first().waitFor({ state: 'detached' });
+    await visit.tabTo(visit.card('Keys').getByRole('button', { name: 'user:1' }));
+    await keyboard.press('Enter');
+    await visit.page.getByRole('row', { name: 'name Ada' }).waitFor();
+    assert.equal(await visit.card('Last hour').locator('canvas').count(), 5);
+    await visit.assertAccessible('light');
+    assert.deepEqual(visit.faults, []);
+  });
+
+  test('it shows a killed node, the loss of the majority, and the recovery', async (t) => {
+    await using visit = await Visit.begin(browser, url);
+    using feed = await PageFeed.open(url);
+    await visit.says('All is well.');
+    await ring.node(3).kill();
+    const [killedMs, seen] = [performance.now(), feed.updates.length];
+    await visit.says(/^n3 has been down for \d+ s\. Nothing is lost/);
+    t.diagnostic(`shown ${Math.round(performance.now() - killedMs)} ms after the kill`);
+    // The limit of five seconds is counted in updates, which come once a second unless the machine is overloaded.
+    const isWell = feed.updates.slice(seen).filter(({ snapshot }) => snapshot?.nodes[2]?.state !== 'down');
+    assert.ok(isWell.length <= 3, `${isWell.length} updates missed the kill`);
+
+    await ring.failedOver();
+    await Promise.all(Array.from({ length: 40 }, (_, at) => client.command('SET', `missed:${at}`, 'v')));
+    await visit.says(/it lacks at least \d+ writes\.$/);
+    await visit.page.getByLabel('Find a key’s replicas').fill('missed:1');
+    await visit.page
+      .getByRole('listitem')
+      .filter({ hasText: /^n3.*did not answer/ })
+      .waitFor();
+    await visit.assertAccessible('dark');
+
+    await ring.node(2).kill();
+    await visit.says(/^n2 and n3 have been down for \d+ s\. \d+ partitions have no majority\./);
+    await client.command('SET', 'hinted', 'v');
+    await visit.card('Moves, repairs and hints').getByText('Delivering hints').waitFor();
+    await Promise.all([ring.node(2).restart(), ring.node(3).restart()]);
+    await visit.says('All is well.');
+    assert.deepEqual(visit.faults, []);
+  });
+
+  test('it asks for a user, and says so when its own node is gone', async () => {
+    const [port] = await freePorts(1);
+    await using node = await TorcProcess.start('--http-port', String(port));
+    using admin = await RawClient.connect(node.port);
+    await admin.command('MSET', 'ann:1', 'v', 'secret', 'v');
+    await admin.command('ACL', 'SETUSER', 'ann', 'on', '>pä:ss', '~ann:*', '+@all');
+    await admin.command('ACL', 'SETUSER', 'default', '>root');
+    await using visit = await Visit.begin(browser, pageUrlOf(node));
+    const signIn = async (password: string): Promise<void> => {
+      await visit.page.getByLabel('User').fill('ann');
+      await visit.page.getByLabel('Password').fill(password);
+      await visit.page.keyboard.press('Enter');
+    };
+    await visit.says('Sign in to Torc');
+    assert.equal(visit.faults.join(), '');
+    await signIn('wrong');
+    await visit.page.getByRole('alert').getByText('The password is wrong').waitFor();
+    await visit.assertAccessible('light');
+    await signIn('pä:ss');
+    await visit.card('Keys').getByRole('button', { name: 'ann:1' }).click();
+    await visit.page.getByRole('button', { name: 'Show replicas' }).click();
+    await visit.page
+      .getByRole('list', { name: 'Replicas' })
+      .getByText(/1 bytes/)
+      .waitFor();
+    assert.doesNotMatch(await visit.page.content(), /secret/);
+
+    await node.kill();
+    await visit.says(/^The node has not answered for \d+ s\./);
+    await node.restart();
+    await visit.says('All is well.');
+    await visit.page.getByRole('button', { name: 'Sign out' }).click();
+    await visit.says('Sign in to Torc');
+    assert.doesNotMatch(await visit.page.content(), /ann:1/);
+    // Chromium itself reports the wrong password and the requests to the dead node.
+    assert.deepEqual(
+      visit.faults.filter((fault) => !fault.startsWith('Failed to load resource')),
+      [],
+    );
+  });
+});

@@ -1,0 +1,42 @@
+/** The text by which the page shows and names a key, and the replicas that it reads from TORC.EXPLAIN. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { replicasOf } from '../../../src/http/page/key-replicas.ts';
+import { cellBytes, cellText } from '../../../src/shown-bytes.ts';
+
+test('the text of any key has no control character, and names that key again', () => {
+  const piece = fc.constantFrom('"', '\\', 'x', '41', 'n', '\n', '\u202e', '\ufeff', 'é', '\0');
+  const keys = fc.oneof(
+    fc.uint8Array(),
+    fc.array(piece).map((pieces) => Buffer.from(pieces.join(''))),
+  );
+  const namesAgain = (key: Uint8Array): void => {
+    assert.doesNotMatch(cellText(key), /[\p{Cc}\p{Cf}]/u);
+    assert.deepEqual([...cellBytes(cellText(key))], [...key]);
+  };
+  fc.assert(fc.property(keys, namesAgain), { seed: 38, numRuns: 500 });
+});
+
+test('replicas are compared with the leader, if it and they answered', () => {
+  const lines = [
+    'key: bucket 0 (db0), slot 4096, position 0x40000000',
+    'partition: 64 of class default, placement 1, epoch 3',
+    'seat 1: n2, dc dc1, rack rack1, votes: n2:7 5 bytes',
+    'seat 2: n1 (this node), dc dc1, rack rack1, filling: no record',
+    'seat 3: n3, dc dc1, rack rack1, down: did not answer (unreachable)',
+  ];
+  assert.deepEqual(replicasOf([...lines, 'leader: n2, term 1.1']), {
+    slot: 4096,
+    position: 0.25,
+    partition: 64,
+    replicas: [
+      { node: 'n2', isLeader: true, match: 'same', held: 'n2:7 5 bytes' },
+      { node: 'n1', isLeader: false, match: 'differs', held: 'no record' },
+      { node: 'n3', isLeader: false, match: 'unknown', held: 'did not answer (unreachable)' },
+    ],
+  });
+  for (const leader of ['leader: none known to this node', 'leader: n3']) {
+    assert.ok(replicasOf([...lines, leader]).replicas.every(({ isLeader, match }) => !isLeader && match === 'unknown'));
+  }
+});

@@ -1,0 +1,176 @@
+/** The routes of the live page on a standalone node, without a browser: files, paging, limits and users' rights. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import type { KeyPage, ValuePage } from '@torc/dashboard/model';
+import { PageFeed, pageUrlOf } from '@torc/testkit/clients/page-feed';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { until } from '@torc/testkit/until';
+import { MAX_VIEWERS } from '../../../src/http/page/event-stream.ts';
+import { SAMPLE_MS } from '../../../src/http/page/history.ts';
+
+describe('the routes of the live page', { timeout: 300_000 }, () => {
+  let node: TorcProcess;
+  let client: RawClient;
+  let url = '';
+  let readyMs = 0;
+
+  before(async () => {
+    node = await TorcProcess.start('--http-port', '0');
+    client = await RawClient.connect(node.port);
+    url = pageUrlOf(node);
+    await client.command('PING');
+    readyMs = Date.now();
+  });
+  after(() => node.remove());
+
+  function post(path: string, body: object, token = 'default:'): Promise<Response> {
+    const headers = { authorization: `Bearer ${token}` };
+    return fetch(`${url}page/${path}`, {
+      method: 'POST',
+      headers,
+      body: JSON.stringify({ db: 0, cursor: null, ...body }),
+    });
+  }
+
+  async function allPages<Page extends KeyPage | ValuePage>(
+    path: string,
+    body: object,
+    token?: string,
+  ): Promise<Page[]> {
+    const pages: Page[] = [];
+    do {
+      const response = await post(path, { ...body, cursor: pages.at(-1)?.cursor ?? null }, token);
+      assert.equal(response.status, 200);
+      pages.push((await response.json()) as Page);
+    } while (pages.at(-1)?.cursor !== null);
+    return pages;
+  }
+
+  test('the files have a strict policy and their licences, and are revalidated', async () => {
+    const page = await fetch(url);
+    assert.match(page.headers.get('content-security-policy') ?? '', /^default-src 'none'; (?!.*(unsafe|\*))/);
+    assert.match(await page.text(), /<title>Torc/);
+    const script = await fetch(`${url}page/main.js`);
+    assert.match(await script.text(), /includes preact:.*Permission is hereby.*includes uplot:.*Permission is hereby/s);
+    const headers = { 'if-none-match': script.headers.get('etag') ?? '' };
+    assert.equal((await fetch(`${url}page/main.js`, { headers })).status, 304);
+    assert.equal((await fetch(`${url}page/style.css`, { headers })).status, 200);
+  });
+
+  test('every element of each type is on exactly one page', async () => {
+    const names = Array.from({ length: 220 }, (_, at) => `e${at + 100}`);
+    await client.command('HSET', 'all:hash', ...names.flatMap((name) => [name, 'v']));
+    await client.command('SADD', 'all:set', ...names);
+    await client.command('RPUSH', 'all:list', ...names);
+    await client.command('ZADD', 'all:zset', ...names.flatMap((name) => ['1.5', name]));
+    await Promise.all(names.map((name, at) => client.command('XADD', 'all:stream', `${at + 1}-0`, name, 'v')));
+    const lastRows = {
+      hash: ['e319', 'v'],
+      set: ['e319'],
+      list: ['219', 'e319'],
+      zset: ['219', 'e319', '1.5'],
+      stream: ['220-0', 'e319: v'],
+    };
+    for (const [type, lastRow] of Object.entries(lastRows)) {
+      const pages = await allPages<ValuePage>('value', { key: `all:${type}` });
+      const rows = pages.flatMap((page) => page.rows);
+      assert.ok(pages.length > 1, type);
+      assert.deepEqual([pages[0]?.type, pages[0]?.length], [type, 220]);
+      assert.deepEqual(rows.map((row) => /e\d+/.exec(row.join())?.[0] ?? '').sort(), names, type);
+      assert.deepEqual(
+        rows.find((row) => row.join().includes('e319')),
+        lastRow,
+      );
+    }
+  });
+
+  test('keys are listed by pattern, type and database, with their expiry and size', async () => {
+    const names = Array.from({ length: 90 }, (_, at) => `many:${at + 10}`);
+    await Promise.all(names.map((name) => client.command('SET', name, 'x'.repeat(1000), 'EX', '3600')));
+    const list = async (query: object): Promise<KeyPage['keys']> =>
+      (await allPages<KeyPage>('keys', { pattern: 'many:*', type: null, ...query })).flatMap(({ keys }) => keys);
+    const keys = await list({});
+    assert.deepEqual(keys.map(({ key }) => key).sort(), names);
+    assert.ok(
+      keys.every(({ type, ttlMs, sizeBytes }) => type === 'string' && Number(ttlMs) > 0 && Number(sizeBytes) > 1000),
+    );
+    assert.deepEqual([await list({ type: 'hash' }), await list({ db: 1 })], [[], []]);
+  });
+
+  test('a long string is cut between characters, and bad queries are rejected', async () => {
+    await client.command('SET', 'long', '€'.repeat(10_000));
+    const [page] = await allPages<ValuePage>('value', { key: 'long' });
+    assert.deepEqual(page?.rows, [[`${'€'.repeat(5461)}… (13,617 more bytes)`]]);
+    assert.equal((await allPages<ValuePage>('value', { key: 'absent' }))[0]?.type, 'none');
+    for (const body of [{}, { key: 1 }, { key: 'long', db: 99 }, { key: 'long', cursor: 'x' }]) {
+      assert.equal((await post('value', body)).status, 400, JSON.stringify(body));
+    }
+  });
+
+  test('the history begins before the first page is opened', async () => {
+    await until('the second sample is due', 60_000, () => Date.now() > readyMs + SAMPLE_MS || undefined);
+    using feed = await PageFeed.open(url);
+    const { samples } = await until('an update', 60_000, () => feed.updates[0]);
+    assert.ok(samples.length > 1 && samples.every(({ memoryBytes }) => memoryBytes > 0));
+  });
+
+  test('a restricted user learns no other key, and loses the feed with the rights', async () => {
+    await client.command('ACL', 'SETUSER', 'ann', 'on', '>pw', '~ann:*', '+@all');
+    await client.command('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
+    using all = await PageFeed.open(url);
+    using ann = await PageFeed.open(url, 'ann:pw');
+    await Promise.all(
+      Array.from({ length: 600 }, (_, at) => client.command('INCR', at % 2 === 0 ? 'ann:n' : 'secret')),
+    );
+    await client.command('GET', 'secret');
+    const [open, restricted] = await Promise.all(
+      [all, ann].map((feed) =>
+        feed.next(
+          'the slow GET',
+          ({ slowCommands }) => slowCommands?.some(({ command }) => command.startsWith('GET')) === true,
+        ),
+      ),
+    );
+    assert.ok(open?.hotKeys?.some(({ key }) => key === 'secret'));
+    assert.ok(open?.slowCommands?.some(({ command }) => command === 'GET secret'));
+    assert.deepEqual(
+      restricted?.hotKeys?.map(({ key }) => key),
+      ['ann:n'],
+    );
+    assert.doesNotMatch(JSON.stringify(ann.updates), /secret|many:/);
+
+    const listed = await allPages<KeyPage>('keys', { pattern: '*', type: null }, 'ann:pw');
+    assert.deepEqual(
+      listed.flatMap(({ keys }) => keys.map(({ key }) => key)),
+      ['ann:n'],
+    );
+    for (const path of ['value', 'replicas']) assert.equal((await post(path, { key: 'secret' }, 'ann:pw')).status, 403);
+    assert.equal((await post('value', { key: 'ann:n' }, 'ann:wrong')).status, 401);
+
+    await client.command('ACL', 'SETUSER', 'ann', '-@admin');
+    await ann.next(
+      'no lists',
+      ({ hotKeys, slowCommands, autoscaler }) => (hotKeys ?? slowCommands ?? autoscaler) === null,
+    );
+    await client.command('ACL', 'SETUSER', 'ann', '-torc.status');
+    const bare = await until('no snapshot', 60_000, () => ann.updates.find(({ snapshot }) => snapshot === null));
+    assert.deepEqual(bare.samples, []);
+    await client.command('ACL', 'DELUSER', 'ann');
+    await ann.ended;
+  });
+
+  test('viewers share one poll, their number is limited, and they do not delay a stop', async () => {
+    const open = (): Promise<PageFeed> =>
+      until('a free place', 60_000, () => PageFeed.open(url).catch(() => undefined));
+    const feeds = await Promise.all(Array.from({ length: MAX_VIEWERS }, open));
+    await assert.rejects(PageFeed.open(url), /^Error: 503 .*pages are open/);
+    const [first, second] = feeds as [PageFeed, PageFeed];
+    const { timeMs } = await first.next('a snapshot');
+    await until('the same snapshot', 60_000, () => second.updates.find(({ snapshot }) => snapshot?.timeMs === timeMs));
+    first[Symbol.dispose]();
+    feeds.push(await open());
+    assert.equal(await node.stop(), 0);
+    await Promise.all(feeds.map(({ ended }) => ended));
+  });
+});
