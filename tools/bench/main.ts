@@ -16,6 +16,8 @@ import { benchFailover } from './failover/failover.ts';
 import { failoverHelp, parseFailoverOptions } from './failover/options.ts';
 import { benchGrow } from './grow/grow.ts';
 import { growHelp, parseGrowOptions } from './grow/options.ts';
+import { benchHttp } from './http/http.ts';
+import { httpHelp, parseHttpOptions } from './http/options.ts';
 import { benchImport } from './import/import.ts';
 import { importHelp, parseImportOptions } from './import/options.ts';
 import { benchOpen } from './open/open.ts';
@@ -49,6 +51,7 @@ const help = `npm run bench -- NAME [options]
 
   resp      one node over RESP beside Redis, Valkey and the floor of the runtime
   cluster   a ring beside Redis, Valkey, etcd, Cassandra, an earlier Torc and the floor
+  http      a GET over HTTP beside one over RESP, and the start time with and without HTTP
   pubsub    delivery of messages to many subscribers, beside Redis
   script    a rate limiter's Lua script on one node and on a ring, beside Redis
   collections  hashes, lists, sets, sorted sets and streams on one node, beside Redis
@@ -82,6 +85,7 @@ for (const [signal, code] of [
 const benches: Readonly<Record<string, (args: readonly string[]) => Promise<void>>> = {
   resp: (args) => run(parseRespOptions(args), respHelp, benchResp),
   cluster: (args) => run(parseClusterOptions(args), clusterHelp, benchCluster),
+  http: (args) => run(parseHttpOptions(args), httpHelp, benchHttp),
   pubsub: (args) => run(parsePubSubOptions(args), pubsubHelp, benchPubSub),
   script: (args) => run(parseScriptOptions(args), scriptHelp, benchScript),
   collections: (args) => run(parseCollectionsOptions(args), collectionsHelp, benchCollections),

@@ -112,7 +112,7 @@ function startFloor(valueBytes: number): Promise<ServerProcess> {
 
 const neverRewrite = ['--save', '', '--auto-aof-rewrite-percentage', '0'];
 
-function startTorc(main: string, folder: string, flags: readonly string[] = []): Promise<ServerProcess> {
+export function startTorc(main: string, folder: string, flags: readonly string[] = []): Promise<ServerProcess> {
   const source = main.endsWith('.ts') ? ['--conditions=torc-src'] : [];
   return startServer({
     file: process.execPath,

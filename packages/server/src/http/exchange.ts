@@ -1,7 +1,6 @@
 /** One request and its response. Routes receive it as `c.env`. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Caller } from './caller.ts';
-import { credentialsOf } from './credentials.ts';
 import type { HttpConnection } from './http-connection.ts';
 import { HttpError } from './http-error.ts';
 
@@ -29,18 +28,12 @@ export class Exchange {
    * password. Call it once per request. Rejects with an `HttpError`.
    */
   async authenticate(): Promise<Caller> {
-    const { info, session, link } = this.#connection;
-    const { access } = info;
-    const { authorization } = this.incoming.headers;
+    const { login, session, link } = this.#connection;
     if (link.writableEnded) throw new HttpError('UNAVAILABLE', 'the node is stopping: retry on another node');
-    if (authorization === undefined) access.begin(session);
-    else {
-      const { user, password } = credentialsOf(authorization);
-      if (!access.logIn(session, user, password)) {
-        access.begin(session);
-        await access.delayOf(session, user, password);
-        throw new HttpError('WRONGPASS', 'the password is wrong, or the user is unknown or disabled');
-      }
+    const delay = login.apply(this.incoming.headers.authorization);
+    if (delay !== undefined) {
+      await delay;
+      throw new HttpError('WRONGPASS', 'the password is wrong, or the user is unknown or disabled');
     }
     if (session.account === undefined) {
       throw new HttpError('NOAUTH', 'authentication required: send "Authorization: Bearer user:password", or Basic');

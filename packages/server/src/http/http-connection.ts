@@ -17,6 +17,7 @@ import { type BufferHolder, HeldShare } from '../resp/connection/held-memory.ts'
 import { CommandLink } from './command-link.ts';
 import { HttpError } from './http-error.ts';
 import { MAX_BODY_BYTES, MAX_QUEUED_REQUESTS } from './limits.ts';
+import { Login } from './login.ts';
 
 /** Resolves when the whole response has been handed to the socket. */
 export type RequestListener = (incoming: IncomingMessage, outgoing: ServerResponse) => Promise<void>;
@@ -25,6 +26,7 @@ export class HttpConnection implements BufferHolder {
   readonly info: ServerInfo;
   readonly session: Session;
   readonly link: CommandLink;
+  readonly login: Login;
   /** The response in progress. */
   current: ServerResponse | undefined;
   readonly #host: ConnectionHost;
@@ -54,6 +56,7 @@ export class HttpConnection implements BufferHolder {
     this.session = this.#resp.session;
     this.session.isHttp = true;
     this.session.libraryName = 'http';
+    this.login = new Login(host.info.access, this.session);
   }
 
   /** Aborts when the current response is closed, or the node ends the connection. */

@@ -189,7 +189,7 @@ test('an HTTP connection keeps serving while its standalone node becomes a ring'
   using http = new HttpClient(httpPort);
   const id = (await http.post('/', ['CLIENT', 'ID'])).text;
   await http.put('/v1/keys/kept', 'yes');
-  assert.equal((await http.get('/v1/keys/kept?level=two')).outcome, '400 LEVEL');
+  assert.equal((await http.get('/v1/keys/kept?level=two')).outcome, '422 LEVEL');
   const added = await place.sh(`torc add 127.0.0.1:${standby} --yes`, port);
   assert.equal(added.code, 0, added.err);
   assert.equal((await http.put('/v1/keys/copied?level=two', 'yes')).outcome, '204');

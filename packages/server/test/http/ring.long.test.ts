@@ -114,14 +114,15 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     assert.equal((await first.get('/v1/keys/scoped')).status, 404);
     const leftMs = Number(resultOf(await first.post('/db/1', ['PTTL', 'scoped'])));
     assert.ok(leftMs > 3_000_000 && leftMs <= 3_601_500, String(leftMs));
-    assert.equal((await first.put('/v1/keys/scoped?level=9', 'x')).outcome, '400 LEVEL');
+    assert.equal((await first.put('/v1/keys/scoped?level=9', 'x')).outcome, '422 LEVEL');
     assert.equal((await first.put('/v1/keys/scoped', 'x')).outcome, '204');
     for (const query of ['tll=1', 'ttl=0', 'ttl=', 'ttl=0x10', 'db=16', 'db=1&db=2', 'level=most', 'encoding=hex']) {
       assert.equal((await first.put(`/v1/keys/scoped?${query}`, 'x')).outcome, '400 ERR', query);
     }
-    for (const path of ['100%', '%zz', 'a*b?encoding=base64url', '%2e%2e']) {
+    for (const path of ['100%', '%zz', '%2e%2e']) {
       assert.equal((await first.get(`/v1/keys/${path}`)).outcome, '400 ERR', path);
     }
+    assert.equal((await first.get('/v1/keys/a*b?encoding=base64url')).outcome, '422 MISMATCH');
     assert.equal((await first.get('/v1/keys/a/../scoped')).outcome, '404 NOTFOUND');
     const posted = await first.post('/v1/keys/scoped', []);
     assert.deepEqual([posted.outcome, posted.headers.allow], ['405 METHOD', 'GET, PUT, DELETE, HEAD']);

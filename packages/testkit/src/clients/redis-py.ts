@@ -1,33 +1,6 @@
-/**
- * Provides Python with redis-py, the most common Python client. It is installed once from PyPI into a virtual
- * environment under `build`, so the system's packages are not touched.
- */
-import { spawnSync } from 'node:child_process';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { installOnce } from '../install-once.ts';
+/** Provides Python with redis-py, the most common Python client. */
+import { type PythonEnvironment, pythonEnvironment } from '../python-environment.ts';
 
-const VERSION = '6.4.0';
-const LIMIT_MS = 240_000;
-
-export type RedisPy = { readonly python: string } | { readonly missing: string };
-
-/** Returns the interpreter's path, or the reason why it is unavailable, for a test's `skip` option. */
-export function redisPy(): RedisPy {
-  const folder = fileURLToPath(new URL(`../../../../build/redis-py-${VERSION}`, import.meta.url));
-  const python = join(folder, 'bin', 'python');
-  const missing = installOnce(folder, VERSION, () => {
-    const venv = run('python3', ['-m', 'venv', folder]);
-    if (venv !== undefined) return `python3 cannot create a virtual environment (Debian: python3-venv): ${venv}`;
-    const pip = run(python, ['-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', `redis==${VERSION}`]);
-    return pip !== undefined && `redis-py ${VERSION} cannot be installed from PyPI: ${pip}`;
-  });
-  return missing === false ? { python } : { missing };
-}
-
-/** Runs a program. On failure, returns the last line of its error output. */
-function run(file: string, args: readonly string[]): string | undefined {
-  const { status, error, stderr } = spawnSync(file, args, { encoding: 'utf8', timeout: LIMIT_MS });
-  if (status === 0) return undefined;
-  return error?.message ?? stderr.trim().split('\n').at(-1) ?? `exit code ${status}`;
+export function redisPy(): PythonEnvironment {
+  return pythonEnvironment('redis-py', '6.4.0', 'redis');
 }

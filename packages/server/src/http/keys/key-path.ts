@@ -16,7 +16,7 @@ export function keyOfPath(path: string, encoding: 'base64url' | undefined): Uint
   const key = Buffer.from(text, 'base64url');
   // Node.js skips invalid characters, which would silently address another key.
   if (key.toString('base64url') === text.replace(/={1,2}$/, '')) return key;
-  throw new HttpError('ERR', 'the key is not valid base64url: correct it, or remove the parameter encoding');
+  throw new HttpError('MISMATCH', 'the key is not valid base64url: correct it, or remove the parameter encoding');
 }
 
 /** Returns the path and query that address a key. */

@@ -38,7 +38,7 @@ const PUT_QUERY = KEY_QUERY.extend({
     .meta({ description: 'The context of the siblings that this value replaces. It excludes a condition.' }),
 });
 
-const CONDITION = z.string().regex(/^(\*|(W\/)?"[!#-~]*")$/);
+const CONDITION = z.string().regex(/^\*$|^(W\/)?"[^"]*"$/);
 const IF_MATCH = z.object({
   'If-Match': CONDITION.optional().meta({ description: 'Requires this `ETag`, or with `*` any value.', example: '*' }),
 });
@@ -119,7 +119,7 @@ async function putKey(exchange: Exchange): Promise<Response> {
   const key = keyOfPath(exchange.path, encoding);
   const condition = setCondition(exchange.incoming.headers);
   if (context !== undefined && condition.length > 0) {
-    throw new HttpError('ERR', 'a write takes either a context or a condition, not both');
+    throw new HttpError('MISMATCH', 'a write takes either a context or a condition, not both');
   }
   const expiry = ttl === undefined ? [] : ['PX', String(Math.round(ttl * 1000))];
   const value = await exchange.body();

@@ -30,7 +30,7 @@ export function isNotModified(headers: IncomingHttpHeaders, tag: string): boolea
 /** Returns the options of SET that express the request's condition. */
 export function setCondition({ 'if-match': match, 'if-none-match': noneMatch }: IncomingHttpHeaders): string[] {
   if (match !== undefined && noneMatch !== undefined) {
-    throw new HttpError('ERR', 'a write takes either If-Match or If-None-Match, not both');
+    throw new HttpError('MISMATCH', 'a write takes either If-Match or If-None-Match, not both');
   }
   if (match !== undefined) return match === '*' ? ['XX'] : ['IFDEQ', digestIn(match, false)];
   if (noneMatch !== undefined) return noneMatch === '*' ? ['NX'] : ['IFDNE', digestIn(noneMatch, true)];

@@ -1,0 +1,59 @@
+/**
+ * Sets a session's user from the `Authorization` header of each request: `Basic` (RFC 7617), or `Bearer` with a
+ * password or `user:password`. Unlike a RESP connection, an HTTP connection loses its user when the password changes.
+ */
+import { timingSafeEqual } from 'node:crypto';
+import { DEFAULT_USER, type User } from '@torc/commands/acl/user';
+import type { Session } from '@torc/commands/session';
+import type { ClientAccess } from '../admin/clients/client-access.ts';
+import { HttpError } from './http-error.ts';
+
+const AUTHORIZATION = /^(basic|bearer)(?: +(.*))?$/i;
+
+export class Login {
+  readonly #access: ClientAccess;
+  readonly #session: Session;
+  /**
+   * The last accepted header, so that its password is not hashed again. It is valid while the session has this `User`
+   * object, which any change of the user's rules replaces.
+   */
+  #accepted: { readonly header: Buffer; readonly user: User | undefined } | undefined;
+
+  constructor(access: ClientAccess, session: Session) {
+    this.#access = access;
+    this.#session = session;
+  }
+
+  /**
+   * Without a header, or with wrong credentials, the session becomes as new. Wrong credentials are recorded, and the
+   * result is then a promise that resolves when the refusal may be sent.
+   */
+  apply(authorization: string | undefined): Promise<void> | undefined {
+    const [access, session] = [this.#access, this.#session];
+    if (authorization === undefined) return void access.begin(session);
+    const header = Buffer.from(authorization, 'latin1');
+    if (this.#isAccepted(header)) return undefined;
+    const { name, password } = credentialsOf(authorization);
+    if (!access.logIn(session, name, password)) {
+      access.begin(session);
+      return access.delayOf(session, name, password) ?? Promise.resolve();
+    }
+    this.#accepted = { header, user: session.account?.user };
+    return undefined;
+  }
+
+  #isAccepted(header: Buffer): boolean {
+    const accepted = this.#accepted;
+    if (accepted === undefined || accepted.user !== this.#session.account?.user) return false;
+    return header.length === accepted.header.length && timingSafeEqual(header, accepted.header);
+  }
+}
+
+/** The name has one character per byte, as the names of all users do. */
+function credentialsOf(authorization: string): { readonly name: string; readonly password: Uint8Array } {
+  const [, scheme, token = ''] = AUTHORIZATION.exec(authorization) ?? [];
+  if (scheme === undefined) throw new HttpError('NOAUTH', 'the Authorization header must begin with Basic or Bearer');
+  const bytes = Buffer.from(token, scheme.toLowerCase() === 'basic' ? 'base64' : 'latin1');
+  const colon = bytes.indexOf(':');
+  return { name: colon > 0 ? bytes.toString('latin1', 0, colon) : DEFAULT_USER, password: bytes.subarray(colon + 1) };
+}

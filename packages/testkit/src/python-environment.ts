@@ -1,0 +1,34 @@
+/**
+ * Provides Python with one package from PyPI. It is installed once into a virtual environment under `build`, so the
+ * system's packages are not touched.
+ */
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { installOnce } from './install-once.ts';
+
+const LIMIT_MS = 240_000;
+
+/** The interpreter's path, or the reason why it is unavailable, for a test's `skip` option. */
+export type PythonEnvironment = { readonly python: string } | { readonly missing: string };
+
+/** `name` is the name of the project, and `distribution` its name on PyPI. */
+export function pythonEnvironment(name: string, version: string, distribution: string = name): PythonEnvironment {
+  const folder = fileURLToPath(new URL(`../../../build/${name}-${version}`, import.meta.url));
+  const python = join(folder, 'bin', 'python');
+  const missing = installOnce(folder, version, () => {
+    const venv = run('python3', ['-m', 'venv', folder]);
+    if (venv !== undefined) return `python3 cannot create a virtual environment (Debian: python3-venv): ${venv}`;
+    const wanted = `${distribution}==${version}`;
+    const pip = run(python, ['-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', wanted]);
+    return pip !== undefined && `${name} ${version} cannot be installed from PyPI: ${pip}`;
+  });
+  return missing === false ? { python } : { missing };
+}
+
+/** Runs a program. On failure, returns the last line of its error output. */
+function run(file: string, args: readonly string[]): string | undefined {
+  const { status, error, stderr } = spawnSync(file, args, { encoding: 'utf8', timeout: LIMIT_MS });
+  if (status === 0) return undefined;
+  return error?.message ?? stderr.trim().split('\n').at(-1) ?? `exit code ${status}`;
+}
