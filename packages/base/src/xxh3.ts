@@ -3,8 +3,7 @@
  * code follows the xxHash specification (`xxhash_spec.md`), which defines a separate formula for each range of lengths.
  * It is not cryptographic.
  *
- * Inputs of up to 240 bytes take a bounded number of steps, and use `bigint`. The loop over longer inputs works on
- * 32-bit halves instead, so that it allocates nothing.
+ * The loops work on 32-bit halves, so that they allocate nothing. The remaining steps are few, and use `bigint`.
  */
 import { wordsOf } from './bytes.ts';
 import { hexBytes } from './hex.ts';
@@ -77,19 +76,19 @@ function hashUpTo16(input: DataView, length: number): bigint {
 }
 
 function hashUpTo128(input: DataView, length: number): bigint {
-  let sum = BigInt(length) * PRIME64_1;
   for (let at = 0; 2 * at < length; at += 16) {
-    sum += mixChunk(input, at, 2 * at) + mixChunk(input, length - at - 16, 2 * at + 16);
+    mixChunk(input, at, 2 * at);
+    mixChunk(input, length - at - 16, 2 * at + 16);
   }
-  return avalanche(sum);
+  return avalanche(BigInt(length) * PRIME64_1 + takeMixed());
 }
 
 function hashUpTo240(input: DataView, length: number): bigint {
-  let sum = BigInt(length) * PRIME64_1;
-  for (let at = 0; at < 128; at += 16) sum += mixChunk(input, at, at);
-  sum = avalanche(sum);
-  for (let at = 128; at + 16 <= length; at += 16) sum += mixChunk(input, at, at - 128 + 3);
-  return avalanche(sum + mixChunk(input, length - 16, 119));
+  for (let at = 0; at < 128; at += 16) mixChunk(input, at, at);
+  const first = avalanche(BigInt(length) * PRIME64_1 + takeMixed());
+  for (let at = 128; at + 16 <= length; at += 16) mixChunk(input, at, at - 128 + 3);
+  mixChunk(input, length - 16, 119);
+  return avalanche(first + takeMixed());
 }
 
 /**
@@ -154,12 +153,27 @@ function productHigh(a: number, b: number): number {
   return Math.floor((a * b - (Math.imul(a, b) >>> 0)) / TWO_32 + 0.5);
 }
 
-/** Mixes 16 bytes of input with 16 bytes of the secret. */
-function mixChunk(input: DataView, at: number, secretOffset: number): bigint {
-  return foldedProduct(
-    input.getBigUint64(at, true) ^ secretAt(secretOffset),
-    input.getBigUint64(at + 8, true) ^ secretAt(secretOffset + 8),
-  );
+/** The sum of the chunks mixed so far, as its low and high halves, without carries. All calls share this array. */
+const mixed = new Float64Array(2);
+
+/** Adds the folded product of 16 keyed bytes to `mixed`. It is `foldedProduct`, by long multiplication of halves. */
+function mixChunk(input: DataView, at: number, secretOffset: number): void {
+  const a0 = (input.getInt32(at, true) ^ SECRET.getInt32(secretOffset, true)) >>> 0;
+  const a1 = (input.getInt32(at + 4, true) ^ SECRET.getInt32(secretOffset + 4, true)) >>> 0;
+  const b0 = (input.getInt32(at + 8, true) ^ SECRET.getInt32(secretOffset + 8, true)) >>> 0;
+  const b1 = (input.getInt32(at + 12, true) ^ SECRET.getInt32(secretOffset + 12, true)) >>> 0;
+  const word1 = productHigh(a0, b0) + (Math.imul(a0, b1) >>> 0) + (Math.imul(a1, b0) >>> 0);
+  const word2 = productHigh(a0, b1) + productHigh(a1, b0) + (Math.imul(a1, b1) >>> 0) + Math.floor(word1 / TWO_32);
+  const word3 = productHigh(a1, b1) + Math.floor(word2 / TWO_32);
+  mixed[0] = (mixed[0] as number) + ((Math.imul(a0, b0) ^ word2) >>> 0);
+  mixed[1] = (mixed[1] as number) + ((word1 ^ word3) >>> 0);
+}
+
+/** Returns the sum in `mixed`, and resets it. */
+function takeMixed(): bigint {
+  const sum = BigInt(mixed[0] as number) + (BigInt(mixed[1] as number) << 32n);
+  mixed.fill(0);
+  return sum;
 }
 
 /** Multiplies to 128 bits, and combines the two halves of the product with XOR. */

@@ -46,6 +46,10 @@ const REPLY_LIMITS: ReplyLimits = {
 /** A decoder's buffer never shrinks, so the decoder is replaced after a batch of this size. */
 const KEPT_DECODER_BYTES = 8 * 1024;
 
+/** The longest line that announces an array or a bulk string: its type, eight digits and CRLF. */
+const MAX_HEAD_BYTES = 11;
+const CRLF = 0x0d0a;
+
 export class CommandLink extends EventEmitter implements ClientSocket {
   readonly remoteAddress: string | undefined;
   readonly remotePort: number | undefined;
@@ -158,19 +162,31 @@ export class CommandLink extends EventEmitter implements ClientSocket {
   }
 }
 
-function encode(commands: readonly Args[]): Buffer {
-  const parts: Uint8Array[] = [];
-  let text = '';
+/** Returns a plain `Uint8Array` from Node's buffer pool. Most requests are too small for an allocation of their own. */
+function encode(commands: readonly Args[]): Uint8Array {
+  let size = 0;
   for (const args of commands) {
-    text += `*${args.length}\r\n`;
+    size += MAX_HEAD_BYTES;
+    for (const arg of args) size += MAX_HEAD_BYTES + Buffer.byteLength(arg) + 2;
+  }
+  const bytes = Buffer.allocUnsafe(size);
+  let at = 0;
+  for (const args of commands) {
+    at = putLine(bytes, at, '*', args.length);
     for (const arg of args) {
-      text += `$${Buffer.byteLength(arg)}\r\n`;
-      if (typeof arg === 'string') text += `${arg}\r\n`;
-      else {
-        parts.push(Buffer.from(text), arg);
-        text = '\r\n';
-      }
+      const length = Buffer.byteLength(arg);
+      at = putLine(bytes, at, '$', length);
+      if (typeof arg === 'string') bytes.write(arg, at);
+      else bytes.set(arg, at);
+      at = bytes.writeUInt16BE(CRLF, at + length);
     }
   }
-  return parts.length === 0 ? Buffer.from(text) : Buffer.concat([...parts, Buffer.from(text)]);
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, at);
+}
+
+function putLine(bytes: Buffer, start: number, type: '*' | '$', count: number): number {
+  const digits = String(count);
+  bytes[start] = type.charCodeAt(0);
+  for (let index = 0; index < digits.length; index += 1) bytes[start + 1 + index] = digits.charCodeAt(index);
+  return bytes.writeUInt16BE(CRLF, start + 1 + digits.length);
 }

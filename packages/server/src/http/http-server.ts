@@ -2,10 +2,10 @@
  * The HTTP server. It does not listen itself: the RESP server admits its clients, with the same limits and TLS as its
  * own, and closes their connections at shutdown. This module is loaded only if the node has an HTTP port.
  */
-import { createServer, type Server } from 'node:http';
+import { createServer, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { getRequestListener, type HttpBindings, RequestError } from '@hono/node-server';
+import { getRequestListener, RequestError } from '@hono/node-server';
 import { LogThrottle } from '../log/log-throttle.ts';
 import type { NodeLog } from '../log/node-log.ts';
 import type { Observed } from '../metrics/observation.ts';
@@ -20,9 +20,10 @@ import { Exchange } from './exchange.ts';
 import { HttpConnection, type RequestListener } from './http-connection.ts';
 import { HttpError } from './http-error.ts';
 import { HttpPortError } from './http-port-error.ts';
+import { isDirectRead, readDirectly } from './keys/direct-read.ts';
 import { HEADERS_TIMEOUT_MS, IDLE_TIMEOUT_MS, MAX_HEADER_BYTES, REQUEST_TIMEOUT_MS } from './limits.ts';
 import { OriginGuard } from './origin-guard.ts';
-import { errorMessage, errorResponse } from './responses.ts';
+import { errorMessage, errorResponse, sendError } from './responses.ts';
 
 export interface HttpOptions {
   /** 0 picks a free port. */
@@ -42,7 +43,8 @@ export class HttpServer implements ClientProtocol {
   readonly #log: NodeLog;
   readonly #throttle: LogThrottle;
   readonly #server: Server;
-  readonly #listener: RequestListener;
+  readonly #guard: OriginGuard;
+  readonly #framework: RequestListener;
   readonly #connections = new WeakMap<Duplex, HttpConnection>();
   readonly #closing = new AbortController();
   #port = 0;
@@ -53,13 +55,9 @@ export class HttpServer implements ClientProtocol {
     this.#throttle = new LogThrottle(() => resp.clock.monotonicMs());
     const failed = (error: unknown): Response => errorResponse(this.#explain(error));
     const app = createApp({ info: resp.info, observed, closing: this.#closing.signal }, failed);
-    const guard = new OriginGuard(hosts);
-    this.#listener = getRequestListener(
-      (request, bindings) => {
-        const { incoming, outgoing } = bindings as HttpBindings;
-        guard.check(incoming);
-        return app.fetch(request, new Exchange(this.#connectionOf(incoming.socket), outgoing));
-      },
+    this.#guard = new OriginGuard(hosts);
+    this.#framework = getRequestListener(
+      (request, { outgoing }) => app.fetch(request, this.#exchangeOf(outgoing as ServerResponse)),
       { errorHandler: failed },
     );
     this.#server = createServer({
@@ -68,7 +66,7 @@ export class HttpServer implements ClientProtocol {
       requestTimeout: REQUEST_TIMEOUT_MS,
       keepAliveTimeout: IDLE_TIMEOUT_MS,
       connectionsCheckingInterval: TIMEOUT_CHECK_MS,
-      // The listener rejects a request without `Host` too, and in the usual form.
+      // The guard rejects a request without `Host` too, and in the usual form.
       requireHostHeader: false,
     });
     this.#server.on('request', ({ socket }, outgoing) => this.#connectionOf(socket).receive(outgoing));
@@ -91,7 +89,7 @@ export class HttpServer implements ClientProtocol {
   }
 
   serve(socket: Socket, connect: (link: ClientSocket) => Connection): void {
-    this.#connections.set(socket, new HttpConnection(this.#resp, socket, connect, this.#listener));
+    this.#connections.set(socket, new HttpConnection(this.#resp, socket, connect, this.#respond));
     this.#server.emit('connection', socket);
   }
 
@@ -99,6 +97,21 @@ export class HttpServer implements ClientProtocol {
   close(): void {
     this.#closing.abort();
     this.#server.close();
+  }
+
+  readonly #respond: RequestListener = async (incoming, outgoing) => {
+    try {
+      this.#guard.check(incoming);
+      await (isDirectRead(incoming) ? readDirectly(this.#exchangeOf(outgoing)) : this.#framework(incoming, outgoing));
+    } catch (error) {
+      const explained = this.#explain(error);
+      if (outgoing.headersSent) outgoing.destroy();
+      else sendError(outgoing, explained);
+    }
+  };
+
+  #exchangeOf(outgoing: ServerResponse): Exchange {
+    return new Exchange(this.#connectionOf(outgoing.req.socket), outgoing);
   }
 
   #connectionOf(socket: Duplex): HttpConnection {

@@ -1,5 +1,5 @@
 /** Builds responses. No stored value is ever served with a type that a browser would render or execute. */
-import { STATUS_CODES } from 'node:http';
+import { type ServerResponse, STATUS_CODES } from 'node:http';
 import type { HttpError } from './http-error.ts';
 
 export type HeaderFields = Record<string, string>;
@@ -11,10 +11,8 @@ export const SAFE_HEADERS: Readonly<HeaderFields> = {
   'cache-control': 'no-store',
 };
 
-export function valueResponse(value: Uint8Array, etag: string): Response {
-  const length = String(value.length);
-  const headers = { ...SAFE_HEADERS, 'content-type': 'application/octet-stream', 'content-length': length, etag };
-  return new Response(value, { headers });
+export function valueHeaders({ length }: Uint8Array, etag: string): HeaderFields {
+  return { 'content-type': 'application/octet-stream', 'content-length': String(length), etag, ...SAFE_HEADERS };
 }
 
 export function emptyResponse(status: 204 | 304, headers?: HeaderFields): Response {
@@ -31,18 +29,23 @@ export function errorResponse(error: HttpError, headers?: HeaderFields): Respons
   return jsonResponse(JSON.stringify(error), error.status, { ...adviceFor(error), ...headers });
 }
 
+/** Sends an error without the framework. */
+export function sendError(outgoing: ServerResponse, error: HttpError): void {
+  const body = JSON.stringify(error);
+  outgoing.writeHead(error.status, errorHeaders(error, body)).end(body);
+}
+
 /** Returns a complete HTTP message, for a socket that is closed before it has delivered a valid request. */
 export function errorMessage(error: HttpError): string {
   const body = JSON.stringify(error);
-  const headers = {
-    ...SAFE_HEADERS,
-    ...adviceFor(error),
-    'content-type': 'application/json',
-    'content-length': Buffer.byteLength(body),
-    connection: 'close',
-  };
+  const headers = { ...errorHeaders(error, body), connection: 'close' };
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
   return `HTTP/1.1 ${error.status} ${STATUS_CODES[error.status]}\r\n${lines.join('')}\r\n${body}`;
+}
+
+function errorHeaders(error: HttpError, body: string): HeaderFields {
+  const length = String(Buffer.byteLength(body));
+  return { ...SAFE_HEADERS, ...adviceFor(error), 'content-type': 'application/json', 'content-length': length };
 }
 
 function adviceFor({ status, message }: HttpError): HeaderFields {

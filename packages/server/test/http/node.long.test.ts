@@ -68,7 +68,7 @@ describe('HTTP on a standalone node', { timeout: 600_000 }, () => {
 
   test('malformed and oversized requests get the usual error form', async () => {
     assert.match(await exchangeRaw(port, '*1\r\n$4\r\nPING\r\n'), /^HTTP\/1.1 400 .*"code":"ERR"}$/s);
-    assert.match(await exchangeRaw(port, 'GET / HTTP/1.0\r\n\r\n'), /^HTTP\/1.1 400 .*"code":"ERR"}$/s);
+    assert.match(await exchangeRaw(port, 'GET / HTTP/1.0\r\n\r\n'), /^HTTP\/1.1 403 .*"code":"HOST"}$/s);
     assert.match(
       await exchangeRaw(port, message(`GET /${'k'.repeat(MAX_HEADER_BYTES)}`)),
       /^HTTP\/1.1 431 .*"HEADERS"/s,

@@ -4,7 +4,7 @@ import type { HttpApp } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import { HttpError } from '../http-error.ts';
 import { DB, LEVEL, numeric, parseQuery } from '../parameters.ts';
-import { emptyResponse, jsonResponse, valueResponse } from '../responses.ts';
+import { emptyResponse, jsonResponse, valueHeaders } from '../responses.ts';
 import { addRoute, type Route } from '../route.ts';
 import { keyOfPath, KEYS_PATH } from './key-path.ts';
 import { deleteCondition, entityTagOf, isNotModified, preconditionFailed, setCondition } from './preconditions.ts';
@@ -13,6 +13,9 @@ const PATH = `${KEYS_PATH}/{key}`;
 
 /** About 300 years. */
 const MAX_TTL_SECONDS = 10_000_000_000;
+
+/** Shared, because misses are frequent and capturing a stack trace is slow. */
+const NO_SUCH_KEY = new HttpError('NOTFOUND', 'no such key');
 
 const params = z.object({
   key: z.string().min(1).meta({ description: 'The key, percent-encoded. A slash is `%2F`.', example: 'greeting' }),
@@ -130,12 +133,19 @@ async function putKey(exchange: Exchange): Promise<Response> {
 }
 
 async function getKey(exchange: Exchange): Promise<Response> {
+  const value = await readKey(exchange);
+  const etag = entityTagOf(value);
+  if (isNotModified(exchange.incoming.headers, etag)) return emptyResponse(304, { etag });
+  return new Response(value, { headers: valueHeaders(value, etag) });
+}
+
+/** Resolves with the value that a request addresses. Rejects with an `HttpError`, also if the key does not exist. */
+export async function readKey(exchange: Exchange): Promise<Uint8Array> {
   const caller = await exchange.authenticate();
   const query = exchange.query === '' ? undefined : parseQuery(KEY_QUERY, exchange.query);
   const value = await caller.run(['GET', keyOfPath(exchange.path, query?.encoding)], query);
-  if (!(value instanceof Uint8Array)) throw new HttpError('NOTFOUND', 'no such key');
-  const etag = entityTagOf(value);
-  return isNotModified(exchange.incoming.headers, etag) ? emptyResponse(304, { etag }) : valueResponse(value, etag);
+  if (value instanceof Uint8Array) return value;
+  throw NO_SUCH_KEY;
 }
 
 async function getSiblings(exchange: Exchange): Promise<Response> {
