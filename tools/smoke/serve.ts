@@ -54,6 +54,7 @@ export async function serveOnce(program: Program): Promise<void> {
 /** HTTP paths, and text that their responses must contain. */
 const HTTP_CHECKS: Readonly<Record<string, string>> = {
   'v1/keys/smoke': 'hello',
+  'openapi.json': '"operationId":"runCommand"',
   '': '<title>Torc</title>',
   'page/main.js': 'Permission is hereby granted',
   'page/style.css': 'prefers-color-scheme',

@@ -188,12 +188,8 @@ export class TorcServer {
       runtime.report(node.engine.recovery);
       if (node.member?.isRestored === true) log.emit('restored', {});
       const ring = node.member && peers && new RingSide(node.member, peers, runtime, options);
-      const resp = new RespServer(node, ports.clock, {
-        ...serving,
-        access,
-        libraries,
-        ...(ring && { ringHost: ring.host }),
-      });
+      const onRing = ring && { ringHost: ring.host };
+      const resp = new RespServer(node, ports.clock, { ...serving, access, libraries, ...onRing });
       access.onAuthenticated = (address) => resp.ports.authenticated(address);
       runtime.server = resp;
       node.member?.begin(resp.runner);

@@ -12,7 +12,7 @@ const METHODS = ['GET', 'PUT', 'POST', 'DELETE'];
 /** `failed` converts an exception of a route into its response. */
 export function createApp(context: HttpContext, failed: (error: unknown) => Response): HttpApp {
   // Match the path as it was sent, because decoding it or resolving its dot segments would change the key in it.
-  const app = new OpenAPIHono<HttpEnv>({ getPath: (_request, options) => (options?.env as Exchange).path });
+  const app = new OpenAPIHono<HttpEnv>({ getPath: (_request, options) => (options as { env: Exchange }).env.path });
   addApi(app, context.info.table, context.info.version);
   mountPage(app, context);
   app.notFound(({ env }) => unmatched(app, env.path));

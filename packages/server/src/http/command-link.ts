@@ -119,7 +119,7 @@ export class CommandLink extends EventEmitter implements ClientSocket {
   abort(error: HttpError): void {
     this.#batch?.reject(error);
     this.#batch = undefined;
-    // The RESP connection runs no further command for a client that has gone. It is told after its current command.
+    // This frees the RESP connection. It is postponed, because that connection may be in the middle of a command.
     queueMicrotask(() => this.emit('close'));
     this.end();
   }

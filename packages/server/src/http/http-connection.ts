@@ -133,6 +133,7 @@ export class HttpConnection implements BufferHolder {
   };
 
   #ended(): void {
+    this.session.closing = true;
     if (this.current === undefined) return this.#socket.destroySoon();
     this.current.shouldKeepAlive = false;
     this.#cancellation?.abort();

@@ -30,7 +30,10 @@ export class Login {
    */
   apply(authorization: string | undefined): Promise<void> | undefined {
     const [access, session] = [this.#access, this.#session];
-    if (authorization === undefined) return void access.begin(session);
+    if (authorization === undefined) {
+      access.begin(session);
+      return undefined;
+    }
     const header = Buffer.from(authorization, 'latin1');
     if (this.#isAccepted(header)) return undefined;
     const { name, password } = credentialsOf(authorization);

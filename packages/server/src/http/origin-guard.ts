@@ -1,5 +1,6 @@
 /**
- * Keeps web pages of other origins from using the node through a visitor's browser, even on loopback without a password.
+ * Keeps web pages of other origins from using the node through a visitor's browser, even on loopback without a
+ * password.
  *
  * 1. A browser names the page in `Origin` on every request that can write or whose response a script can read. It must
  *    equal `Host`.

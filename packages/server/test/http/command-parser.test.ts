@@ -25,21 +25,26 @@ test('any list of commands is parsed, with or without white space', () => {
 });
 
 test('a damaged body is rejected with an HttpError unless it is still valid JSON', () => {
-  const property = fc.property(commands, fc.nat(), fc.constantFrom(...'"\\[],-0e.\n{', ''), (sent, at, character) => {
-    const json = JSON.stringify(sent);
-    const body = Buffer.from(json.slice(0, at % json.length) + character + json.slice((at % json.length) + 1));
-    let parsed: string[][];
-    try {
-      parsed = parseCommands(body);
-    } catch (error) {
-      return assert.ok(error instanceof HttpError);
-    }
-    const lengths = (JSON.parse(body.toString()) as unknown[][]).map(({ length }) => length);
-    assert.deepEqual(
-      parsed.map(({ length }) => length),
-      lengths,
-    );
-  });
+  const property = fc.property(
+    commands,
+    fc.nat(),
+    fc.constantFrom(...'"\\[],-0e.\n{'.split(''), ''),
+    (sent, at, character) => {
+      const json = JSON.stringify(sent);
+      const body = Buffer.from(json.slice(0, at % json.length) + character + json.slice((at % json.length) + 1));
+      let parsed: string[][];
+      try {
+        parsed = parseCommands(body);
+      } catch (error) {
+        return assert.ok(error instanceof HttpError);
+      }
+      const lengths = (JSON.parse(body.toString()) as unknown[][]).map(({ length }) => length);
+      assert.deepEqual(
+        parsed.map(({ length }) => length),
+        lengths,
+      );
+    },
+  );
   fc.assert(property, { seed: 38, numRuns: 500 });
 });
 

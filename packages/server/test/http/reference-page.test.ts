@@ -1,4 +1,6 @@
-/** Generates `docs/reference/http.md` from the OpenAPI document and the command table, and checks that it is current. */
+/**
+ * Generates `docs/reference/http.md` from the OpenAPI document and the command table, and checks that it is current.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -62,7 +64,8 @@ ${[...new Set(parameters)].join('\n')}
 ## Errors
 
 An error has the body \`{"error": "CODE message", "code": "CODE"}\`. [Error codes](errors.md) explains the codes that
-RESP has too. A 503 has a \`Retry-After\` header. After a 500 or 504, a write may or may not have taken effect.
+RESP has too, and [security](../operating/security.md#http) and [limits](limits.md#http) most others. \`MISMATCH\` means
+that parameters contradict each other. A 503 has a \`Retry-After\` header. After a 500 or 504, a write may or may not have taken effect.
 
 | status | codes |
 |---|---|

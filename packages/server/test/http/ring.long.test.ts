@@ -15,9 +15,30 @@ interface Page {
 }
 
 const HOSTILE: readonly Buffer[] = [
-  ...['<script>alert(1)</script>', '"quoted"', "it's", 'a/b', '/', 'a/../b', 'a/siblings', 'back\\slash', '...'],
-  ...['.', '..', '', '%', '%2F', '%2e%2e', '100%', 'a+b c', 'a?db=1#x', '\r\nSet-Cookie: a=b', '\0\x1b[2J\x7f'],
-  ...['\u202etxt.exe', '\ufeffé😀', '__proto__', '='],
+  '<script>alert(1)</script>',
+  '"quoted"',
+  "it's",
+  'a/b',
+  '/',
+  'a/../b',
+  'a/siblings',
+  'back\\slash',
+  '...',
+  '.',
+  '..',
+  '',
+  '%',
+  '%2F',
+  '%2e%2e',
+  '100%',
+  'a+b c',
+  'a?db=1#x',
+  '\r\nSet-Cookie: a=b',
+  '\0\x1b[2J\x7f',
+  '\u202etxt.exe',
+  '\ufeffé😀',
+  '__proto__',
+  '=',
   Buffer.from([0xff, 0xfe, 0xc0, 0x2f]),
   Buffer.from([0xed, 0xa0, 0x80]),
 ].map((key) => Buffer.from(key));
@@ -45,8 +66,9 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
 
   async function scan(query: string): Promise<Page['keys']> {
     const keys: Page['keys'][number][] = [];
-    for (let cursor: string | null = '0'; cursor !== null; ) {
-      const page = (await second.get(`/v1/keys?${query}&cursor=${cursor}`)).json as Page;
+    let cursor: string | null = '0';
+    while (cursor !== null) {
+      const page = (await second.get(`/v1/keys?${query}&cursor=`.concat(cursor))).json as Page;
       keys.push(...page.keys);
       cursor = page.cursor;
     }

@@ -43,10 +43,15 @@ const PUT_QUERY = KEY_QUERY.extend({
 
 const CONDITION = z.string().regex(/^\*$|^(W\/)?"[^"]*"$/);
 const IF_MATCH = z.object({
-  'If-Match': CONDITION.optional().meta({ description: 'Requires this `ETag`, or with `*` any value.', example: '*' }),
+  'If-Match': CONDITION.optional().meta({
+    description: 'Writes only if the value has this `ETag`, or with `*` if there is one.',
+    example: '*',
+  }),
 });
 const CONDITIONS = IF_MATCH.extend({
-  'If-None-Match': CONDITION.optional().meta({ description: 'Requires another `ETag`, or with `*` no value.' }),
+  'If-None-Match': CONDITION.optional().meta({
+    description: 'Writes only if no value has this `ETag`, or with `*` if there is none.',
+  }),
 });
 
 const ETAG = z.object({ ETag: z.string().meta({ description: 'The digest of the value.' }) });
@@ -74,7 +79,7 @@ const GET: Route = {
     params,
     query: KEY_QUERY,
     headers: z.object({
-      'If-Match': z.string().optional().meta({ description: 'Requires one of these tags.' }),
+      'If-Match': z.string().optional().meta({ description: 'Reads only if the value has one of these tags.' }),
       'If-None-Match': z.string().optional().meta({ description: 'Returns 304 if the value has one of these tags.' }),
     }),
   },
