@@ -10,7 +10,7 @@ Measures the processor time of a ring of three nodes with 0, 1 and 10 live pages
 is idle, and while it serves 1,000 commands a second. A page is a reader of the feed that the browser reads.
 
   --rounds N        how often each case is measured (3)
-  --seconds N       the length of one measurement (10)
+  --seconds N       the length of one measurement (6)
   --json FILE       where the numbers go (build/bench/page.json)
   --dir FOLDER      where the data goes, on a real disk (build/bench)
   --help            this
@@ -20,5 +20,5 @@ is idle, and while it serves 1,000 commands a second. A page is a reader of the 
 export function parsePageOptions(args: readonly string[]): PageBenchOptions | undefined {
   const { json, dir, help, rounds, seconds } = runArguments;
   const { values } = parseArgs({ args: [...args], options: { json, dir, help, rounds, seconds } });
-  return values.help ? undefined : runOptions('page', values, { rounds: 3, seconds: 10 });
+  return values.help ? undefined : runOptions('page', values, { rounds: 3, seconds: 6 });
 }

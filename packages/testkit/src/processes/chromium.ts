@@ -17,6 +17,7 @@ export function launchChromium(): Promise<Browser> {
   const args = [
     '--disable-background-networking',
     '--disable-component-update',
+    '--disable-lcd-text',
     '--no-proxy-server',
     '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
   ];
