@@ -10,8 +10,10 @@ import { machineText, spread, table } from '../text.ts';
 import type { PageBenchOptions } from './options.ts';
 import { SteadyLoad } from './steady-load.ts';
 
-const RATES = [0, 1000];
 const PAGES = [0, 1, 10];
+
+/** In the first minute, the runtime's compiler uses more processor time than a page does. */
+const WARM_UP_ROUNDS = 2;
 
 /** The node polls its peers once more after the last page has closed. */
 const SETTLE_MS = 1200;
@@ -37,19 +39,19 @@ export async function benchPage(options: PageBenchOptions): Promise<void> {
   try {
     const url = `http://127.0.0.1:${httpPort}/`;
     const rounds: Measured[] = [];
-    for (const rate of RATES) {
+    for (const rate of options.rates) {
       using _load = await SteadyLoad.start(
         servers.map(({ port }) => port),
         () => rate,
       );
-      // This measurement is the warm-up.
-      await measure(servers, url, 1, options.seconds);
-      for (let round = 0; round < options.rounds; round += 1) {
-        for (const pages of PAGES)
-          rounds.push({ rate, pages, ...(await measure(servers, url, pages, options.seconds)) });
+      for (let round = -WARM_UP_ROUNDS; round < options.rounds; round += 1) {
+        for (const pages of PAGES) {
+          const shares = await measure(servers, url, pages, options.seconds);
+          if (round >= 0) rounds.push({ rate, pages, ...shares });
+        }
       }
     }
-    process.stdout.write(`${machineText(machine, 'three nodes')}\n${report(rounds)}\n`);
+    process.stdout.write(`${machineText(machine, 'three nodes')}\n${report(options.rates, rounds)}\n`);
     writeResult(options.jsonFile, { bench: 'page', machine, options, rounds });
   } finally {
     await Promise.all(servers.map((server) => server.kill()));
@@ -72,14 +74,17 @@ async function measure(
   return { serving, peer: peers.reduce((sum, share) => sum + share, 0) / peers.length };
 }
 
-function report(rounds: readonly Measured[]): string {
-  const rows = RATES.flatMap((rate) =>
-    PAGES.map((pages) => {
-      const same = rounds.filter((one) => one.rate === rate && one.pages === pages);
-      const cell = (side: 'serving' | 'peer'): string =>
-        spread(spreadOf(same.map((one) => one[side])), (share) => share.toFixed(1));
-      return [String(rate), String(pages), cell('serving'), cell('peer')];
-    }),
-  );
-  return table(['commands/s', 'pages', 'serving node, % of a core', 'each peer, % of a core'], rows);
+/** The cost of pages is the difference from the same round without a page. */
+function report(rates: readonly number[], rounds: readonly Measured[]): string {
+  const rows = rates.flatMap((rate) => {
+    const withPages = (pages: number): Measured[] => rounds.filter((one) => one.rate === rate && one.pages === pages);
+    const cell = (shares: readonly number[]): string => spread(spreadOf(shares), (share) => share.toFixed(1));
+    const none = withPages(0);
+    return PAGES.map((pages) => {
+      const same = withPages(pages);
+      const added = (side: 'serving' | 'peer'): string => cell(same.map((one, round) => one[side] - (none[round]?.[side] ?? 0)));
+      return [String(rate), String(pages), cell(same.map(({ serving }) => serving)), added('serving'), added('peer')];
+    });
+  });
+  return table(['commands/s', 'pages', 'serving node, % of a core', 'added by pages', 'added on each peer'], rows);
 }
