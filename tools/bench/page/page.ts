@@ -82,7 +82,8 @@ function report(rates: readonly number[], rounds: readonly Measured[]): string {
     const none = withPages(0);
     return PAGES.map((pages) => {
       const same = withPages(pages);
-      const added = (side: 'serving' | 'peer'): string => cell(same.map((one, round) => one[side] - (none[round]?.[side] ?? 0)));
+      const added = (side: 'serving' | 'peer'): string =>
+        cell(same.map((one, round) => one[side] - (none[round]?.[side] ?? 0)));
       return [String(rate), String(pages), cell(same.map(({ serving }) => serving)), added('serving'), added('peer')];
     });
   });

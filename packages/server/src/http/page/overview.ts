@@ -89,7 +89,9 @@ function nodeViews(
   const byLeader = groupBy(led, (leader) => leader);
   return members.map((member) => {
     const { node: name } = member;
-    const why = missing.get(name);
+    // A node becomes a member shortly before it first connects.
+    const isJoining = member.seats === 0 && member.gossip?.facts === undefined;
+    const why = isJoining && missing.get(name) === 'unreachable' ? 'starting' : missing.get(name);
     return {
       name,
       location: hasLocations ? `${member.dc}/${member.rack}` : '',

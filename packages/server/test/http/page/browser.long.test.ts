@@ -57,11 +57,12 @@ describe('the live page', { skip: needsChromium, timeout: 600_000 }, () => {
     // The hot key and the slow command come from another member.
     using other = await RawClient.connect(ring.node(2).port);
     await other.command('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
-    await until('the key is hot', 60_000, async () => {
+    const hot = visit.card('Hot keys').getByText(SCRIPT);
+    const slow = visit.card('Slow commands').getByText(`GET "${SCRIPT}"`).first();
+    await until('the key is hot and slow', 60_000, async () => {
       await Promise.all(Array.from({ length: 50 }, () => other.command('GET', SCRIPT)));
-      return (await visit.card('Hot keys').getByText(SCRIPT).isVisible()) || undefined;
+      return ((await hot.isVisible()) && (await slow.isVisible())) || undefined;
     });
-    await visit.card('Slow commands').getByText(`GET "${SCRIPT}"`).first().waitFor();
     assert.equal(await visit.page.locator('main img, main script').count(), 0);
     assert.deepEqual(visit.faults, []);
   });
@@ -96,6 +97,8 @@ describe('the live page', { skip: needsChromium, timeout: 600_000 }, () => {
     await using visit = await Visit.begin(browser, url);
     using feed = await PageFeed.open(url);
     await visit.says('All is well.');
+    // Let the first scan finish, because the kill could make it fail.
+    await visit.card('Keys').getByRole('table').waitFor();
     await ring.node(3).kill();
     const [killedMs, seen] = [performance.now(), feed.updates.length];
     await visit.says(/^n3 has been down for \d+ s\. Nothing is lost/);
