@@ -68,7 +68,8 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     const keys: Page['keys'][number][] = [];
     let cursor: string | null = '0';
     while (cursor !== null) {
-      const page = (await second.get(`/v1/keys?${query}&cursor=`.concat(cursor))).json as Page;
+      const path: string = `/v1/keys?${query}&cursor=${cursor}`;
+      const page = (await second.get(path)).json as Page;
       keys.push(...page.keys);
       cursor = page.cursor;
     }
