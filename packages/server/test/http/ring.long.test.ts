@@ -82,7 +82,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     const read = await second.get('/v1/keys/bytes?level=strict');
     assert.deepEqual([written.status, read.status, read.bytes], [204, 200, value]);
     assert.equal(read.headers.etag, written.headers.etag);
-    assert.equal(`"${resultOf(await first.post('/', ['DIGEST', 'bytes']))}"`, read.headers.etag);
+    assert.equal(JSON.stringify(resultOf(await first.post('/', ['DIGEST', 'bytes']))), read.headers.etag);
     const head = await second.send('HEAD', '/v1/keys/bytes');
     assert.deepEqual([head.headers['content-length'], head.headers.etag], ['70000', read.headers.etag]);
     assert.equal((await second.send('DELETE', '/v1/keys/bytes')).outcome, '204');
