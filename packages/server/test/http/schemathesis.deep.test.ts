@@ -13,7 +13,9 @@ const skip = 'missing' in environment && environment.missing;
 /**
  * The statuses with which a request may be rejected. A request that fits the schema can fail a condition (412), or need
  * more replicas than there are (422). Only the node can tell whether a command or a context is valid (400).
+ * Schemathesis also takes `If-Match: 0` for valid, although it violates the header's pattern (400).
  *
+ * `Allow` is not checked for `/`, where it rightly lists the GET of the live page, which is not part of the API.
  * Two checks are off, because they take a key in another database for the same resource.
  */
 const CONFIG = `
@@ -24,8 +26,13 @@ negative_data_rejection.expected-statuses = [400, 401, 404, 405, 413, 422]
 positive_data_acceptance.expected-statuses = ["2xx", 304, 404, 409, 412, 422]
 
 [[operations]]
-include-method = ["POST", "PUT"]
+include-method = ["POST", "PUT", "DELETE"]
 checks.positive_data_acceptance.expected-statuses = ["2xx", 400, 403, 409, 412, 422]
+
+[[operations]]
+include-path = "/"
+checks.allow_header_conformance.enabled = false
+checks.positive_data_acceptance.expected-statuses = ["2xx", 400, 403, 409, 422]
 `;
 
 test('schemathesis finds no fault in the HTTP interface', { skip, timeout: 600_000 }, async (context) => {
