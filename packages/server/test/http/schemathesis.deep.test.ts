@@ -15,7 +15,7 @@ const skip = 'missing' in environment && environment.missing;
  * more replicas than there are (422). Only the node can tell whether a command or a context is valid (400).
  * Schemathesis also takes `If-Match: 0` for valid, although it violates the header's pattern (400).
  *
- * `Allow` is not checked for `/`, where it rightly lists the GET of the live page, which is not part of the API.
+ * Methods and `Allow` are not checked for `/`, whose GET is the live page and not part of the API.
  * Two checks are off, because they take a key in another database for the same resource.
  */
 const CONFIG = `
@@ -32,6 +32,7 @@ checks.positive_data_acceptance.expected-statuses = ["2xx", 400, 403, 409, 412, 
 [[operations]]
 include-path = "/"
 checks.allow_header_conformance.enabled = false
+checks.unsupported_method.enabled = false
 checks.positive_data_acceptance.expected-statuses = ["2xx", 400, 403, 409, 422]
 `;
 
