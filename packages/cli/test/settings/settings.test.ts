@@ -53,6 +53,7 @@ function other(name: string, usual: string | undefined): string {
     'tls-auth-clients': 'no',
     advertise: 'db1.example.com',
     'metrics-bind': '127.0.0.2',
+    'http-hosts': 'torc.example.com',
     'peer-auth': 'optional',
     data: '/somewhere',
     'log-level': 'error',
