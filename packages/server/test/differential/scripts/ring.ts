@@ -29,6 +29,7 @@ export const RING: Script = {
     await judge.same('TTL', 'timed');
     await judge.same('EXPIRETIME', 'timed');
     await judge.same('MEMORY', 'USAGE', 'none');
+    await judge.same('PUBSUB', 'NUMSUB', 'k:1', 'k:2');
     await judge.same('FLUSHALL');
     await judge.same('DBSIZE');
   },
