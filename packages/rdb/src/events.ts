@@ -59,7 +59,7 @@ export interface ConsumerState {
   readonly seenAtMs: number;
 }
 
-/** The stream may no longer have the entry itself. */
+/** A delivered but unacknowledged stream entry. The entry may since have been deleted from the stream. */
 export interface PendingEntry {
   readonly id: EntryId;
   readonly deliveredAtMs: number;

@@ -37,7 +37,7 @@ export function importCommand(): Command {
   const command = new Command('import')
     .summary('load keys from Redis, an RDB file or JSON Lines')
     .description(
-      'Load keys, expiries and function libraries from an RDB file, from JSON Lines, or from a running Redis, Valkey or Redis Cluster. Whatever Torc cannot hold is named on standard error.',
+      'Load keys, expiries and function libraries from an RDB file, from JSON Lines, or from a running Redis, Valkey or Redis Cluster. Data that Torc cannot store is reported on standard error.',
     )
     .argument(
       '<source>',

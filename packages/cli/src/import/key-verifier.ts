@@ -39,7 +39,7 @@ export class KeyVerifier implements KeySink {
   readonly #target: Target;
   readonly #tally: Tally;
   readonly #pump: RequestPump<Probe>;
-  /** The keys of each database that the source has, whether or not they are equal. */
+  /** The number of source keys in each database, including keys that differ in the target. */
   readonly keyCounts: Map<number, number> = new Map();
   /** The state of the current collection. */
   #length = 0;

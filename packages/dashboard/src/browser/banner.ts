@@ -6,7 +6,7 @@ import { el, type View } from './elements.ts';
 import { clockText } from './figures.ts';
 import type { FeedState } from './use-feed.ts';
 
-/** A symbol for each tone, so that colour is not the only sign. */
+/** The SVG path of each status icon, so that the status is not conveyed by colour alone. */
 const SYMBOLS: Readonly<Record<Headline['tone'], string>> = {
   ok: 'M7 12.5l3.4 3.4L17 8.8',
   busy: 'M12 6.5V12l3.6 2.2',

@@ -285,9 +285,9 @@ export class WriteSet implements PageReader, PageEditor {
   }
 
   /**
-   * Returns the totals so far, without the final writes if `replaced` is the last and they are all of its key. These
-   * are never stored: the record of a write that has seen nothing includes them as siblings. Counting each record would
-   * make the estimate quadratic.
+   * Returns the running totals, excluding any trailing writes to the key of `replaced`. A write with an empty context
+   * keeps their values as siblings in its own record, and only that record is stored. Counting the earlier records too
+   * would make the size estimate quadratic in the number of siblings.
    */
   #totalsBefore(replaced: PendingWrite | undefined): WriteTotals {
     const writes = this.#writes;

@@ -8,7 +8,7 @@ import type { RdbKey } from '../events.ts';
 import { OPCODE, REDIS_7_0_VERSION } from '../format.ts';
 import { RdbOutput } from './rdb-output.ts';
 
-/** Room for the opcodes, lengths and times around a key. */
+/** Buffer space reserved for a key's opcodes, lengths and timestamps. */
 const FRAME_BYTES = 32;
 
 export class RdbWriter {

@@ -65,7 +65,7 @@ export class ReplyBuffer {
   /** Offset of the next byte to write. */
   end = 0;
   protocol: RespProtocol = 2;
-  /** A command whose client will ask for many large replies may raise this, so that they share one array. */
+  /** The largest array that is kept for reuse once it is empty. Backups raise it, because their replies are large. */
   keepBytes: number = KEEP_BYTES;
   /** A DataView of `bytes`, created on first use. */
   #words: DataView | undefined;
