@@ -19,7 +19,7 @@ const stepLimitMs = 3_600_000;
  * The test file that must not run in parallel with others. It runs five nodes under load, and their requests would time
  * out if they had to share the CPUs.
  */
-const ALONE = 'autoscale/demo.deep.test.ts';
+const ALONE = 'packages/cli/test/autoscale/demo.long.test.ts';
 
 export const steps: readonly Step[] = [
   command('build', 'tsc -b: types of the sources, and dist', 'tsc', ['-b', '--pretty', 'false']),
@@ -45,9 +45,9 @@ export const steps: readonly Step[] = [
     '--no-config-hints',
   ]),
   { name: 'smoke', about: "built output on the machine's own Node", needs: ['build'], run: runSmoke },
+  alone(long(tests('long:alone', 'the demonstration of autoscaling', ['build'], () => inOwnProcesses([ALONE])))),
   deep(seeds('deep:sim', 16, 55)),
-  alone(deep(tests('deep:shell', 'the slowest tests with processes', ['build'], () => deepTests(false)))),
-  alone(deep(tests('deep:alone', 'the demonstration of autoscaling', ['build'], () => deepTests(true)))),
+  alone(deep(tests('deep:shell', 'the slowest tests with processes', ['build'], deepTests))),
 ];
 
 function long(step: Step): Step {
@@ -98,8 +98,7 @@ function pureTests(tier: Tier): TestGroup {
  * long test's time.
  */
 function shellTests(tier: Tier): TestGroup {
-  const files = shellFiles(tier).filter((file) => tier !== 'short' || needsOwnProcess(file));
-  return { isolation: 'process', files, timeoutMs: stepLimitMs };
+  return inOwnProcesses(shellFiles(tier).filter((file) => (tier === 'short' ? needsOwnProcess(file) : file !== ALONE)));
 }
 
 function innerTests(): TestGroup {
@@ -107,8 +106,11 @@ function innerTests(): TestGroup {
   return { isolation: 'none', files, timeoutMs: stepLimitMs };
 }
 
-function deepTests(isAlone: boolean): TestGroup {
-  const files = [...shellFiles('deep'), ...pureFiles('deep')].filter((file) => file.endsWith(ALONE) === isAlone);
+function deepTests(): TestGroup {
+  return inOwnProcesses([...shellFiles('deep'), ...pureFiles('deep')]);
+}
+
+function inOwnProcesses(files: readonly string[]): TestGroup {
   return { isolation: 'process', files, timeoutMs: stepLimitMs };
 }
 

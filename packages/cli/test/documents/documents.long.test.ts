@@ -17,7 +17,7 @@ import { commandsOf, exchangeOf, linesOf, printedBlocks, type PrintedBlock, type
 const NOT_RUN: readonly (readonly [command: RegExp, why: string])[] = [
   [/^npm (test|run test:deep)/, 'this is one of its tests'],
   [/^TORC_\w+=\S+ (TORC_\w+=\S+ )?(node_modules|…)/, 'the same, with another seed'],
-  [/ autoscale demo/, 'packages/cli/test/autoscale/demo.deep.test.ts runs it'],
+  [/ autoscale demo/, 'packages/cli/test/autoscale/demo.long.test.ts runs it'],
   [/^npm run pack/, 'packages/torc/test/pack.long.test.ts packs and installs in every way'],
   [/^npm install --global/, 'packages/torc/test/pack.long.test.ts packs and installs in every way'],
   [/^(cp|systemctl|journalctl) /, 'needs systemd: packages/torc/test/packaging.long.test.ts checks the unit'],
