@@ -129,6 +129,12 @@ export const SCRIPTS = 'scripts';
 /** Feature: the node stores hashes, lists, sets, sorted sets and streams, and runs their commands. */
 export const COLLECTIONS = 'collections';
 
+/**
+ * Feature: the node runs XACKDEL, XDELEX, XADD and XTRIM with KEEPREF, DELREF or ACKED, XREAD with the ID `+`, and
+ * ZRANK and ZREVRANK with WITHSCORE.
+ */
+export const REDIS_8_COMMANDS = 'redis-8-commands';
+
 /** Feature: the node stores function libraries. Like `USERS`, it is not announced by an embedded node. */
 export const FUNCTIONS = 'functions';
 
@@ -157,6 +163,7 @@ export const FEATURES: readonly string[] = [
   PUBSUB,
   SCRIPTS,
   COLLECTIONS,
+  REDIS_8_COMMANDS,
 ];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {

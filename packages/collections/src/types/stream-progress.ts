@@ -1,9 +1,12 @@
 /**
- * Computes how many entries a consumer group has read, and how many it still has to read, by the rules of Redis 7.0.
+ * Computes how many entries a consumer group has read, and how many it still has to read, by the rules of Redis 8.8.
  * Both are `undefined` if deletions, or a position that a client has chosen, make them unknown.
  */
 import type { Stream } from './stream.ts';
+import type { StreamGroup } from './stream-group.ts';
 import { addLong, type Long, type StreamId } from './stream-id.ts';
+
+type Position = Pick<StreamGroup, 'lastDeliveredId' | 'entriesRead'>;
 
 /** Valid while the stream's entries do not change. */
 export class StreamProgress {
@@ -11,43 +14,43 @@ export class StreamProgress {
   readonly #length: number;
   readonly #firstId: StreamId;
   readonly #lastId: StreamId;
-  /** The greatest deleted ID, unless it lies before the first entry. */
-  readonly #lastGap: StreamId | undefined;
+  readonly #maxDeletedId: StreamId;
+  /** Whether an entry after the first one may have been deleted. */
+  readonly #hasGaps: boolean;
 
   constructor(stream: Stream) {
-    const { firstId, length, maxDeletedId } = stream;
     this.#added = stream.entriesAdded;
-    this.#length = length;
-    this.#firstId = firstId;
+    this.#length = stream.length;
+    this.#firstId = stream.firstId;
     this.#lastId = stream.lastId;
-    const hasGap = length > 0 && !maxDeletedId.isZero && maxDeletedId.compare(firstId) >= 0;
-    this.#lastGap = hasGap ? maxDeletedId : undefined;
+    this.#maxDeletedId = stream.maxDeletedId;
+    this.#hasGaps = !this.#maxDeletedId.isZero && this.#maxDeletedId.compare(this.#firstId) >= 0;
   }
 
-  /** Returns a group's number of read entries after it has also read the entry `id`. */
-  afterReading(id: StreamId, entriesRead: Long | undefined): Long | undefined {
-    if (entriesRead !== undefined && !this.#hasGapFrom(id)) return addLong(entriesRead, 1);
+  /** Returns a group's number of read entries after it has also read the next entry, `id`. */
+  afterReading(id: StreamId, { lastDeliveredId, entriesRead }: Position): Long | undefined {
+    // If the group is behind the first entry, trimming may have removed entries that it never read.
+    const isContiguous = lastDeliveredId.compare(this.#firstId) >= 0 && !this.#hasDeletionFrom(lastDeliveredId);
+    if (entriesRead !== undefined && isContiguous) return addLong(entriesRead, 1);
     return this.#added === 0 ? entriesRead : this.#addedThrough(id);
   }
 
-  lag(lastDeliveredId: StreamId, entriesRead: Long | undefined): Long | undefined {
-    if (this.#added === 0) return 0;
-    const isExact = entriesRead !== undefined && !this.#hasGapFrom(lastDeliveredId);
+  lag({ lastDeliveredId, entriesRead }: Position): Long | undefined {
+    if (this.#added === 0 || this.#length === 0) return 0;
+    if (!this.#hasGaps && lastDeliveredId.compare(this.#firstId) < 0) return this.#length;
+    const isExact = entriesRead !== undefined && !this.#hasDeletionFrom(lastDeliveredId);
     const read = isExact ? entriesRead : this.#addedThrough(lastDeliveredId);
     return read === undefined ? undefined : addLong(this.#added, -read);
   }
 
-  #hasGapFrom(id: StreamId): boolean {
-    return this.#lastGap !== undefined && id.compare(this.#lastGap) <= 0;
+  #hasDeletionFrom(id: StreamId): boolean {
+    return !this.#maxDeletedId.isZero && id.compare(this.#maxDeletedId) <= 0;
   }
 
   /** The number of entries that were ever added with an ID up to `id`. It is known only at the ends of the stream. */
   #addedThrough(id: StreamId): Long | undefined {
-    const toLast = id.compare(this.#lastId);
-    if (toLast > 0) return undefined;
-    if (toLast === 0 || this.#length === 0) return this.#added;
-    const toFirst = id.compare(this.#firstId);
-    if (this.#lastGap !== undefined || toFirst > 0) return undefined;
-    return addLong(this.#added, (toFirst === 0 ? 1 : 0) - this.#length);
+    if (id.compare(this.#maxDeletedId) < 0) return undefined;
+    if (id.compare(this.#lastId) === 0) return this.#added;
+    return !this.#hasGaps && id.compare(this.#firstId) === 0 ? addLong(this.#added, 1 - this.#length) : undefined;
   }
 }

@@ -124,8 +124,9 @@ export class Stream {
     return true;
   }
 
-  removeOldest(count: number): void {
-    this.collection.trim(ENTRIES_TREE, 0, count);
+  /** Removes `count` entries from rank `first` on. */
+  removeRange(first: number, count: number): void {
+    this.collection.trim(ENTRIES_TREE, first, count);
   }
 
   /** Returns a number for a new group or consumer. Numbers start at 1, and are never reused. */

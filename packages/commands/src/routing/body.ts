@@ -6,7 +6,7 @@
  *     take         like `command`: an attempt of a blocking command, before or after its client has waited
  *     transaction  version u8 | kind u8 | count of watched keys | each: database, timestamp, 1 if it had a value,
  *                  length, bytes | count of commands | each: the fields of `command` from `database` onwards
- *     with scripts  `SCRIPT_VERSION` u8 | kind u8 | the context of `script-context.ts` | the rest of one of the above
+ *     with scripts  version u8 (3 or 5) | kind u8 | the context of `script-context.ts` | the rest of one of the above
  *     result       RESP reply | the time that the command took in µs, u32, for the statistics of the receiving node
  *
  * If the command published messages, the top bit of that time is set, and these fields come before the time:
@@ -18,6 +18,7 @@ import { ByteRange } from '@torc/base/byte-range';
 import { ByteReader, VARINT_BYTES } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { copyBytes } from '@torc/base/bytes';
+import { REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import { cutBytes } from '@torc/base/slab';
 import { varintBytes, writeVarint } from '@torc/base/varint';
 import { readItems, writeMessage } from '@torc/node/pubsub/codec';
@@ -39,6 +40,10 @@ const FEATURE_VERSION = 2;
 
 /** The version of a command or transaction that runs scripts. */
 const SCRIPT_VERSION = 3;
+
+/** These replace `FEATURE_VERSION` and `SCRIPT_VERSION` in a transaction that release 0.2 must reject as a whole. */
+const REDIS_8_VERSION = 4;
+const REDIS_8_SCRIPT_VERSION = 5;
 
 export const COMMAND = 0;
 export const TRANSACTION = 1;
@@ -116,8 +121,7 @@ export function transactionBody(
   for (const { key } of watched) maxBytes += key.end - key.start + 4 * VARINT_BYTES;
   for (const { args, picks } of commands) maxBytes += argsBytes(args, picks) + VARINT_BYTES;
   const writer = new ByteWriter(cutBytes(maxBytes));
-  const version = commands.some(({ feature }) => feature !== undefined) ? FEATURE_VERSION : VERSION;
-  writer.u8(context === undefined ? version : SCRIPT_VERSION);
+  writer.u8(transactionVersion(commands, context !== undefined));
   writer.u8(kindByte(TRANSACTION, protocol));
   if (context !== undefined) writeContext(writer, context);
   writer.varint(watched.length);
@@ -135,6 +139,14 @@ export function transactionBody(
     writeArgs(writer.bytes, at, args, picks);
   }
   return writer.written;
+}
+
+function transactionVersion(commands: readonly PlacedArgs[], hasScripts: boolean): number {
+  if (commands.some(({ feature }) => feature === REDIS_8_COMMANDS)) {
+    return hasScripts ? REDIS_8_SCRIPT_VERSION : REDIS_8_VERSION;
+  }
+  if (hasScripts) return SCRIPT_VERSION;
+  return commands.some(({ feature }) => feature !== undefined) ? FEATURE_VERSION : VERSION;
 }
 
 function kindByte(kind: number, protocol: 2 | 3): number {
@@ -178,11 +190,12 @@ export class BodyReader extends ByteReader {
   constructor(bytes: Uint8Array) {
     super('a forwarded command', bytes);
     const version = bytes.length < HEAD_BYTES ? 0 : this.u8();
-    if (version < VERSION || version > SCRIPT_VERSION) throw this.error('unknown format version');
+    if (version < VERSION || version > REDIS_8_SCRIPT_VERSION) throw this.error('unknown format version');
     const head = this.u8();
     this.protocol = head >= RESP3 ? 3 : 2;
     this.kind = head & ~RESP3;
-    this.context = version === SCRIPT_VERSION ? readContext(this, bytes) : undefined;
+    const hasScripts = version === SCRIPT_VERSION || version === REDIS_8_SCRIPT_VERSION;
+    this.context = hasScripts ? readContext(this, bytes) : undefined;
   }
 
   watched(): WatchedKey {

@@ -15,7 +15,7 @@ import type { Account, Denial } from '../acl/rights.ts';
 import { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { arityFits, subcommandOf } from '../dispatch.ts';
-import { CommandAborted, failureText } from '../errors.ts';
+import { CommandAborted, failureText, needsUpgrade } from '../errors.ts';
 import { executeUntimed } from '../execute.ts';
 import { blockingCommand, KEY_IS_HELD } from '../held-keys.ts';
 import { Session } from '../session.ts';
@@ -125,6 +125,9 @@ export class ScriptCommands {
 
   #run(command: Command): void {
     const call = this.#call;
+    const feature = command.needsFeature?.(call.args);
+    const outdated = feature === undefined ? undefined : call.ringHost?.ring.memberWithout(feature);
+    if (outdated !== undefined) throw new CommandAborted(needsUpgrade(command, outdated));
     this.#scope?.require(call, command);
     const mayWait = call.node.holds.any && this.#outer.transactionScripts?.isRepeatable !== false;
     if (mayWait && blockingCommand(call, command) !== undefined) throw KEY_IS_HELD;

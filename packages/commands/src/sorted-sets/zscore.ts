@@ -1,5 +1,8 @@
 /** ZCARD, ZSCORE, ZMSCORE, ZRANK and ZREVRANK. */
+import { COLLECTIONS, REDIS_8_COMMANDS } from '@torc/base/ports/transport';
+import { SYNTAX_ERROR } from '../args.ts';
 import { argSpan } from '../collection-access.ts';
+import { wrongArity } from '../errors.ts';
 import type { Row } from '../table/row.ts';
 import { lookUpSortedSet } from './access.ts';
 import { replyScore } from './scores.ts';
@@ -48,12 +51,19 @@ function rankRow(name: string, isReverse: boolean): Row {
     since: '2.0.0',
     summary: `Returns a member's rank, counted from the ${isReverse ? 'highest' : 'lowest'} score.`,
     complexity: 'O(log N)',
-    syntax: 'key member',
+    syntax: 'key member [WITHSCORE]',
+    needsFeature: (args) => (args.count > 3 ? REDIS_8_COMMANDS : COLLECTIONS),
     run(call): void {
+      const { args, reply } = call;
+      const hasScore = args.count > 3;
+      if (args.count > 4) return reply.error(wrongArity({ name }));
+      if (hasScore && !call.isWord(3, 'withscore')) return reply.error(SYNTAX_ERROR);
       const set = lookUpSortedSet(call, 1);
       const rank = set?.rank(argSpan(call, 2));
-      if (set === undefined || rank === undefined) call.reply.null();
-      else call.reply.integer(isReverse ? set.count - 1 - rank : rank);
+      if (set === undefined || rank === undefined) return hasScore ? reply.nullArray() : reply.null();
+      if (hasScore) reply.array(2);
+      reply.integer(isReverse ? set.count - 1 - rank : rank);
+      if (hasScore) replyScore(reply, set.score(argSpan(call, 2)));
     },
   };
 }

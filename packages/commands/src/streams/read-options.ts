@@ -1,5 +1,5 @@
 /** The options of XREAD and XREADGROUP, and the position of their keys. */
-import { type CommandArgs, isWord, shownArg, SYNTAX_ERROR } from '../args.ts';
+import { type CommandArgs, isWord, SYNTAX_ERROR } from '../args.ts';
 import { abort, amountAt } from './stream-args.ts';
 
 export interface ReadOptions {
@@ -26,7 +26,7 @@ export function streamKeys(args: CommandArgs): number[] {
   return Array.from({ length: Math.max(0, args.count - arg - 1) >>> 1 }, (_, index) => arg + 1 + index);
 }
 
-export function parseReadOptions(args: CommandArgs, hasGroup: boolean, isScript = false): ReadOptions {
+export function parseReadOptions(args: CommandArgs, hasGroup: boolean): ReadOptions {
   const options: ReadOptions = {
     limit: Infinity,
     timeoutMs: undefined,
@@ -39,7 +39,6 @@ export function parseReadOptions(args: CommandArgs, hasGroup: boolean, isScript 
   while (arg + 1 >= args.count || !isWord(args, arg, 'streams')) {
     const rest = args.count - arg - 1;
     if (rest >= 1 && isWord(args, arg, 'block')) {
-      if (isScript) abort(`ERR ${shownArg(args, 0)} command is not allowed with BLOCK option from scripts`);
       options.timeoutMs = amountAt(args, arg + 1, 'ERR timeout is not an integer or out of range');
       if (options.timeoutMs < 0) abort('ERR timeout is negative');
       arg += 2;
@@ -58,7 +57,8 @@ export function parseReadOptions(args: CommandArgs, hasGroup: boolean, isScript 
   options.firstKey = arg + 1;
   options.keyCount = (args.count - options.firstKey) / 2;
   if (!Number.isInteger(options.keyCount)) {
-    abort("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.");
+    const [name, ids] = hasGroup ? ['xreadgroup', "an ID or '>'"] : ['xread', "an ID, '+', or '$'"];
+    abort(`ERR Unbalanced '${name}' list of streams: for each stream key ${ids} must be specified.`);
   }
   if (hasGroup && options.groupArg === 0) abort('ERR Missing GROUP option for XREADGROUP');
   return options;

@@ -11,6 +11,9 @@ export const NO_SUCH_KEY = 'ERR no such key';
 /** A sliced command yields after this many entries. */
 export const STEP_ENTRIES = 64;
 
+/** A consumer that polls in vain is recorded as seen only this often, because each record is a durable write. */
+const EMPTY_POLL_INTERVAL_MS = 1000;
+
 export function openStream(call: Call, arg: number): Stream | undefined {
   const collection = openCollection(call, arg, STREAM_SHAPE);
   return collection && new Stream(collection);
@@ -49,11 +52,20 @@ export function createConsumer(call: Call, group: StreamGroup, keyArg: number, n
   return consumer;
 }
 
-/** Returns a consumer that is about to get entries. Creates it, or records that it has been seen. */
-export function activeConsumer(call: Call, group: StreamGroup, keyArg: number, nameArg: number): Consumer {
+/**
+ * Returns a consumer that has asked for entries. Creates it, or records that it has been seen. `isEmpty` says that it
+ * gets none.
+ */
+export function seenConsumer(
+  call: Call,
+  group: StreamGroup,
+  keyArg: number,
+  nameArg: number,
+  isEmpty: boolean,
+): Consumer {
   const consumer = group.consumer(argSpan(call, nameArg));
   if (consumer === undefined) return createConsumer(call, group, keyArg, nameArg);
   const nowMs = call.node.wallMs();
-  if (consumer.seenAtMs !== nowMs) group.markSeen(consumer, nowMs);
+  if (Math.abs(nowMs - consumer.seenAtMs) >= (isEmpty ? EMPTY_POLL_INTERVAL_MS : 1)) group.markSeen(consumer, nowMs);
   return consumer;
 }

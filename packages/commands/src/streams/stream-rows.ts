@@ -2,6 +2,7 @@
 import type { Container, Row } from '../table/row.ts';
 import { XADD_ROWS } from './xadd.ts';
 import { XCLAIM_ROWS } from './xclaim.ts';
+import { XDELEX_ROWS } from './xdelex.ts';
 import { xgroup } from './xgroup.ts';
 import { xinfo } from './xinfo.ts';
 import { xpending } from './xpending.ts';
@@ -11,6 +12,7 @@ import { XREADGROUP_ROWS } from './xreadgroup.ts';
 
 export const STREAM_ROWS: readonly (Row | Container)[] = [
   ...XADD_ROWS,
+  ...XDELEX_ROWS,
   ...XRANGE_ROWS,
   ...XREADGROUP_ROWS,
   ...XCLAIM_ROWS,

@@ -1,14 +1,17 @@
 /** The options with which XADD and XTRIM remove a stream's oldest entries. */
-import type { Stream } from '@torc/collections/types/stream';
+import { idAt, type Stream } from '@torc/collections/types/stream';
 import type { StreamId } from '@torc/collections/types/stream-id';
 import { type CommandArgs, isWord } from '../args.ts';
+import type { Steps } from '../slicing/sliced.ts';
+import { policyAt, type ReferencePolicy, References } from './references.ts';
 import { abort, amountAt, idArg, isSymbol } from './stream-args.ts';
 
 /**
- * `~` removes entries in multiples of this number, as Redis does with its default settings. Most calls of XADD then
- * leave the front of the stream alone.
+ * `~` leaves a surplus that has fewer entries and fewer bytes than a block, as Redis does with its default settings.
+ * Most calls of XADD with small entries then leave the front of the stream alone.
  */
-const APPROXIMATE_STEP = 100;
+const BLOCK_ENTRIES = 100;
+const BLOCK_BYTES = 4096;
 const DEFAULT_LIMIT = 10_000;
 
 export class Trimming {
@@ -16,9 +19,14 @@ export class Trimming {
   #threshold: number | StreamId | undefined;
   #isApproximate = false;
   #limit: number | undefined;
+  #policy: ReferencePolicy | undefined;
 
   /** Parses the option at `arg`, and returns the index after it. Returns `arg` if there is no such option. */
   parse(args: CommandArgs, arg: number): number {
+    if (this.#policy === undefined) {
+      this.#policy = policyAt(args, arg);
+      if (this.#policy !== undefined) return arg + 1;
+    }
     if (arg + 1 === args.count) return arg;
     const isLength = isWord(args, arg, 'maxlen');
     if (isLength || isWord(args, arg, 'minid')) return this.#parseThreshold(args, arg + 1, isLength);
@@ -39,18 +47,48 @@ export class Trimming {
     }
   }
 
-  /** Returns the number of entries that were removed. */
+  /** Whether the groups must be searched, which only `applyInSteps` does. */
+  get involvesGroups(): boolean {
+    return this.#policy === 'delref' || this.#policy === 'acked';
+  }
+
+  /** Removes the surplus in O(log n), whatever refers to it. Returns the number of entries that were removed. */
   apply(stream: Stream): number {
+    const count = this.#removable(stream);
+    if (count > 0) stream.removeRange(0, count);
+    return count;
+  }
+
+  /** Like `apply`, and follows the policy for references. */
+  *applyInSteps(stream: Stream): Steps<number> {
+    if (!this.involvesGroups) return this.apply(stream);
+    const count = this.#removable(stream);
+    if (count === 0) return 0;
+    const references = new References(stream);
+    if (this.#policy === 'acked' && references.hasGroups) {
+      // To reach a length, newer entries are removed in place of those that must stay.
+      const candidates = typeof this.#threshold === 'number' ? stream.length : this.#surplus(stream);
+      return yield* removeUnreferenced(stream, references, candidates, count);
+    }
+    yield* references.removePendingThrough(idAt(stream.cursorAt(count - 1)));
+    stream.removeRange(0, count);
+    return count;
+  }
+
+  /** The number of entries beyond the threshold. */
+  #surplus(stream: Stream): number {
     const threshold = this.#threshold;
     if (threshold === undefined) return 0;
-    const { length } = stream;
-    let count = typeof threshold === 'number' ? Math.max(0, length - threshold) : stream.countBefore(threshold);
-    if (this.#isApproximate) {
-      if (this.#limit !== 0) count = Math.min(count, this.#limit ?? DEFAULT_LIMIT);
-      if (count < length) count -= count % APPROXIMATE_STEP;
-    }
-    if (count > 0) stream.removeOldest(count);
-    return count;
+    return typeof threshold === 'number' ? Math.max(0, stream.length - threshold) : stream.countBefore(threshold);
+  }
+
+  /** The part of the surplus that this command may remove. */
+  #removable(stream: Stream): number {
+    const surplus = this.#surplus(stream);
+    if (!this.#isApproximate) return surplus;
+    const count = this.#limit === 0 ? surplus : Math.min(surplus, this.#limit ?? DEFAULT_LIMIT);
+    const rest = count < stream.length ? count % BLOCK_ENTRIES : 0;
+    return rest === 0 || fillsBlock(stream, count - rest, rest) ? count : count - rest;
   }
 
   #parseThreshold(args: CommandArgs, first: number, isLength: boolean): number {
@@ -64,4 +102,52 @@ export class Trimming {
     if (typeof this.#threshold === 'number' && this.#threshold < 0) abort('ERR The MAXLEN argument must be >= 0.');
     return arg + 1;
   }
+}
+
+/** Whether the options of XADD or XTRIM name a policy for references. It accepts any arguments. */
+export function hasPolicy(args: CommandArgs): boolean {
+  let arg = 2;
+  while (arg + 1 < args.count && !isSymbol(args, arg, '*')) {
+    if (isWord(args, arg, 'maxlen') || isWord(args, arg, 'minid')) {
+      arg += isSymbol(args, arg + 1, '~') || isSymbol(args, arg + 1, '=') ? 3 : 2;
+    } else if (isWord(args, arg, 'limit')) arg += 2;
+    else if (isWord(args, arg, 'nomkstream')) arg += 1;
+    else break;
+  }
+  return arg < args.count && policyAt(args, arg) !== undefined;
+}
+
+/** Whether `count` entries from rank `first` on have at least `BLOCK_BYTES`. */
+function fillsBlock(stream: Stream, first: number, count: number): boolean {
+  const cursor = stream.cursorAt(first);
+  let sizeBytes = cursor.value().length;
+  for (let left = count - 1; left > 0 && sizeBytes < BLOCK_BYTES; left -= 1) {
+    cursor.next();
+    sizeBytes += cursor.value().length;
+  }
+  return sizeBytes >= BLOCK_BYTES;
+}
+
+/** Removes up to `maxCount` of the oldest `candidates` entries, and skips referenced ones. Returns their number. */
+function* removeUnreferenced(
+  stream: Stream,
+  references: References,
+  candidates: number,
+  maxCount: number,
+): Steps<number> {
+  const end = Math.min(candidates, stream.countThrough(yield* references.lastReadByAll()));
+  let removed = 0;
+  // Adjacent entries are removed together, which detaches whole pages. The pending run starts at rank `kept`.
+  let kept = 0;
+  let run = 0;
+  for (let seen = 0; seen < end && removed + run < maxCount; seen += 1) {
+    if (yield* references.isReferenced(idAt(stream.cursorAt(kept + run)))) {
+      if (run > 0) stream.removeRange(kept, run);
+      removed += run;
+      kept += 1;
+      run = 0;
+    } else run += 1;
+  }
+  if (run > 0) stream.removeRange(kept, run);
+  return removed + run;
 }

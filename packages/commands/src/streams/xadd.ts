@@ -1,16 +1,20 @@
 /** XADD, XTRIM, XDEL and XSETID: the commands that change a stream's entries. */
+import { COLLECTIONS, REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import { Stream, STREAM_SHAPE } from '@torc/collections/types/stream';
 import { encodeEntry, entryBytes } from '@torc/collections/types/stream-entry';
 import { type Long, MAX_U64, StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
-import { SYNTAX_ERROR } from '../args.ts';
+import { type CommandArgs, SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
 import { elementSpan, newCollection, notifyChange } from '../collection-access.ts';
 import { wrongArity } from '../errors.ts';
 import { notify } from '../pubsub/notify.ts';
+import { runSteps, sliced, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
+import { POLICY_SYNTAX } from './references.ts';
 import { NO_SUCH_KEY, openStream } from './stream-access.ts';
 import { abort, idArg, idArgs, isSymbol, longAt, parseOpenId } from './stream-args.ts';
 import { replyId } from './stream-reply.ts';
-import { Trimming } from './trimming.ts';
+import { hasPolicy, Trimming } from './trimming.ts';
 
 const TRIMMING = '<MAXLEN | MINID> [= | ~] threshold [LIMIT count:integer]';
 const NOT_ABOVE_LAST = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
@@ -20,11 +24,12 @@ const xadd: Row = {
   since: '5.0.0',
   summary: 'Appends an entry to a stream, and returns its ID.',
   complexity: 'O(log N)',
-  syntax: `key [NOMKSTREAM] [${TRIMMING}] <* | id> {field value} ...`,
+  syntax: `key [NOMKSTREAM] ${POLICY_SYNTAX} [${TRIMMING}] <* | id> {field value} ...`,
   writes: true,
   flags: ['denyoom', 'fast'],
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RW', 'update'], notes: 'Trimming can remove entries, so this is more than an insertion' }],
+  needsFeature,
   run(call): void {
     const { args, reply } = call;
     const trimming = new Trimming();
@@ -51,10 +56,19 @@ const xadd: Row = {
     if (sizeBytes > call.node.limits.valueBytes) for (let at = first; at < args.count; at += 1) elementSpan(call, at);
     stream.append(id, encodeEntry(args, first, sizeBytes));
     notifyChange(call, 'xadd', 1, stream.collection);
-    if (trimming.apply(stream) > 0) notify(call, 'xtrim', 1);
     replyId(reply, id);
+    if (trimming.involvesGroups) runSteps(call, trim(call, trimming, stream));
+    else if (trimming.apply(stream) > 0) notify(call, 'xtrim', 1);
   },
 };
+
+function needsFeature(args: CommandArgs): string {
+  return hasPolicy(args) ? REDIS_8_COMMANDS : COLLECTIONS;
+}
+
+function* trim(call: Call, trimming: Trimming, stream: Stream): Steps {
+  if ((yield* trimming.applyInSteps(stream)) > 0) notify(call, 'xtrim', 1);
+}
 
 /** `wanted` is a whole ID, only its milliseconds, or nothing. If the clock is behind, the last ID is incremented. */
 function nextId(last: StreamId, wanted: StreamId | Long | undefined, nowMs: number): StreamId {
@@ -69,12 +83,13 @@ const xtrim: Row = {
   name: 'xtrim',
   since: '5.0.0',
   summary: 'Removes the oldest entries of a stream.',
-  complexity: 'O(log N)',
-  syntax: `key ${TRIMMING}`,
+  complexity: 'O(log N); with DELREF or ACKED, per entry and group',
+  syntax: `key ${TRIMMING} ${POLICY_SYNTAX}`,
   writes: true,
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RW', 'delete'] }],
-  run(call): void {
+  needsFeature,
+  ...sliced(function* (call): Steps {
     const trimming = new Trimming();
     for (let arg = 2; arg < call.args.count; ) {
       const next = trimming.parse(call.args, arg);
@@ -82,10 +97,11 @@ const xtrim: Row = {
     }
     trimming.validate(true);
     const stream = openStream(call, 1);
-    const removed = stream === undefined ? 0 : trimming.apply(stream);
-    if (removed > 0) notify(call, 'xtrim', 1);
-    call.reply.integer(removed);
-  },
+    if (stream === undefined) return call.reply.integer(0);
+    const { length } = stream;
+    yield* trim(call, trimming, stream);
+    call.reply.integer(length - stream.length);
+  }),
 };
 
 const xdel: Row = {
@@ -131,6 +147,9 @@ const xsetid: Row = {
       }
     }
     const stream = openStream(call, 1) ?? abort(NO_SUCH_KEY);
+    if (id.compare(stream.maxDeletedId) < 0) {
+      abort('ERR The ID specified in XSETID is smaller than current max_deleted_entry_id');
+    }
     if (stream.countThrough(id) < stream.length) {
       abort('ERR The ID specified in XSETID is smaller than the target stream top item');
     }

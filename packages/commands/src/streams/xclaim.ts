@@ -6,7 +6,7 @@ import type { Call } from '../call.ts';
 import { sliced, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { INT64_MAX } from '../values/int64.ts';
-import { activeConsumer, requireGroup, STEP_ENTRIES } from './stream-access.ts';
+import { requireGroup, seenConsumer, STEP_ENTRIES } from './stream-access.ts';
 import { abort, amountAt, idArg, longAt, parseId, startArg } from './stream-args.ts';
 import { replyEntry, replyId } from './stream-reply.ts';
 
@@ -26,7 +26,7 @@ class Claims {
   readonly #call: Call;
   readonly #group: StreamGroup;
   readonly #minIdleMs: number;
-  /** The consumer is created only when it gets an entry. */
+  /** Undefined until the consumer gets an entry. */
   #consumer: Consumer | undefined;
 
   constructor(call: Call, group: StreamGroup, minIdleMs: number) {
@@ -42,14 +42,16 @@ class Claims {
   }
 
   take(id: StreamId, formerDeliveries: Long): void {
-    this.#consumer ??= activeConsumer(this.#call, this.#group, 1, 3);
+    this.#consumer ??= seenConsumer(this.#call, this.#group, 1, 3, false);
     const deliveries = this.deliveries >= 0 ? this.deliveries : addLong(formerDeliveries, this.isIdOnly ? 0 : 1);
     this.#group.setPending({ id, owner: this.#consumer.number, deliveredAtMs: this.deliveredAtMs, deliveries });
     this.ids.push(id);
   }
 
-  *reply(): Steps {
+  /** Records the attempt of a consumer that got nothing, and writes the claimed entries. */
+  *finish(): Steps {
     const { reply } = this.#call;
+    this.#consumer ??= seenConsumer(this.#call, this.#group, 1, 3, true);
     reply.array(this.ids.length);
     for (const [index, id] of this.ids.entries()) {
       if (this.isIdOnly) replyId(reply, id);
@@ -96,7 +98,7 @@ function* claim(call: Call): Steps {
     else if (isForced) claims.take(id, 1);
     if ((index + 1) % STEP_ENTRIES === 0) yield;
   }
-  yield* claims.reply();
+  yield* claims.finish();
 }
 
 function parseClaimOptions(call: Call, first: number, claims: Claims): { isForced: boolean; lastId: StreamId } {
@@ -157,7 +159,7 @@ function* autoClaim(call: Call): Steps {
   }
   reply.array(3);
   replyId(reply, pending?.id ?? ZERO_ID);
-  yield* claims.reply();
+  yield* claims.finish();
   reply.array(deleted.length);
   for (const id of deleted) replyId(reply, id);
 }

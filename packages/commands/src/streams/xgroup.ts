@@ -79,7 +79,7 @@ function create(call: Call): void {
   const stream = existing ?? new Stream(newCollection(call, 2, STREAM_SHAPE));
   const group = StreamGroup.create(stream, elementSpan(call, 3));
   group.lastDeliveredId = id;
-  group.entriesRead = entriesRead;
+  group.entriesRead = atMostAdded(entriesRead, stream);
   group.save();
   notifyChange(call, 'xgroup-create', 2, stream.collection);
   call.reply.ok();
@@ -91,7 +91,7 @@ function setId(call: Call): void {
   const group = requireSubcommandGroup(call, requireStream(call));
   if (args.count > 7) abort(badSubcommand(args, 'XGROUP'));
   group.lastDeliveredId = isSymbol(args, 4, '$') ? group.stream.lastId : positionArg(args, 4);
-  group.entriesRead = entriesRead;
+  group.entriesRead = atMostAdded(entriesRead, group.stream);
   group.save();
   notify(call, 'xgroup-setid', 2);
   call.reply.ok();
@@ -106,6 +106,10 @@ function* deleteConsumer(call: Call): Steps {
   for (let done = 1; removal.next().done !== true; done += 1) if (done % STEP_ENTRIES === 0) yield;
   notify(call, 'xgroup-delconsumer', 2);
   call.reply.integer(count);
+}
+
+function atMostAdded(entriesRead: Long | undefined, { entriesAdded }: Stream): Long | undefined {
+  return entriesRead !== undefined && entriesRead > entriesAdded ? entriesAdded : entriesRead;
 }
 
 function requireStream(call: Call): Stream {

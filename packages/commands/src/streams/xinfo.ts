@@ -90,14 +90,10 @@ function* listGroups(call: Call): Steps {
   }
 }
 
-function writeProgress(
-  reply: ReplyBuffer,
-  { lastDeliveredId, entriesRead }: StreamGroup,
-  progress: StreamProgress,
-): void {
-  replyId(field(reply, 'last-delivered-id'), lastDeliveredId);
-  writeIfKnown(field(reply, 'entries-read'), entriesRead);
-  writeIfKnown(field(reply, 'lag'), progress.lag(lastDeliveredId, entriesRead));
+function writeProgress(reply: ReplyBuffer, group: StreamGroup, progress: StreamProgress): void {
+  replyId(field(reply, 'last-delivered-id'), group.lastDeliveredId);
+  writeIfKnown(field(reply, 'entries-read'), group.entriesRead);
+  writeIfKnown(field(reply, 'lag'), progress.lag(group));
 }
 
 function writeIfKnown(reply: ReplyBuffer, value: Long | undefined): void {

@@ -1,8 +1,9 @@
 /** XREAD: reads several streams from given IDs on, and can wait for new entries. */
+import { COLLECTIONS, REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import { STREAM } from '@torc/base/record/value-type';
-import { Stream } from '@torc/collections/types/stream';
+import { idAt, Stream } from '@torc/collections/types/stream';
 import { type StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
-import type { Words } from '../args.ts';
+import type { CommandArgs, Words } from '../args.ts';
 import { wordsOf } from '../blocking/blocking.ts';
 import type { Call } from '../call.ts';
 import { openAnyCollection } from '../collection-access.ts';
@@ -18,17 +19,18 @@ import { replyEntries } from './stream-reply.ts';
 export const xread: Row = {
   name: 'xread',
   since: '5.0.0',
-  summary: 'Returns the entries of streams after the given IDs. With BLOCK, waits for one.',
+  summary: 'Returns the entries of streams after the given IDs, or the last one for `+`. With BLOCK, waits for one.',
   complexity: 'O(log N + M) per stream, for M entries',
   syntax: '[COUNT count:integer] [BLOCK milliseconds:integer] STREAMS {key ... id ...}',
   flags: ['readonly', 'blocking'],
   keySpecs: [{ flags: ['RO', 'access'], keyword: 'STREAMS', last: -1, limit: 2, find: streamKeys }],
+  needsFeature: (args) => (readsLastEntry(args) ? REDIS_8_COMMANDS : COLLECTIONS),
   blocking: { ...blocksOnStreams(false), isReady, resolve },
   ...sliced(read),
 };
 
 function* read(call: Call): Steps {
-  const options = parseReadOptions(call.args, false, call.session.isScript);
+  const options = parseReadOptions(call.args, false);
   const { firstKey, keyCount } = options;
   const reply = new ReadReply(call, keyCount);
   for (let arg = firstKey; arg < firstKey + keyCount; arg += 1) {
@@ -49,7 +51,14 @@ function afterId({ args }: Call, stream: Stream | undefined, arg: number): Strea
   if (isSymbol(args, arg, '>')) {
     abort('ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.');
   }
-  return isSymbol(args, arg, '$') ? (stream?.lastId ?? ZERO_ID) : idArg(args, arg);
+  if (isSymbol(args, arg, '$')) return stream?.lastId ?? ZERO_ID;
+  if (!isSymbol(args, arg, '+')) return idArg(args, arg);
+  return stream === undefined || stream.length < 2 ? ZERO_ID : idAt(stream.cursorAt(stream.length - 2));
+}
+
+function readsLastEntry(args: CommandArgs): boolean {
+  const keys = streamKeys(args);
+  return keys.some((arg) => isSymbol(args, arg + keys.length, '+'));
 }
 
 function openIfStream(call: Call, arg: number): Stream | undefined {

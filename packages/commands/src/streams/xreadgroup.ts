@@ -12,12 +12,9 @@ import type { Row } from '../table/row.ts';
 import { blocksOnStreams, limitOf } from './read-blocking.ts';
 import { parseReadOptions, type ReadOptions, streamKeys } from './read-options.ts';
 import { ReadReply } from './read-reply.ts';
-import { activeConsumer, findGroup, lookUpStream, noKeyOrGroup, openStream, STEP_ENTRIES } from './stream-access.ts';
+import { findGroup, lookUpStream, noKeyOrGroup, openStream, seenConsumer, STEP_ENTRIES } from './stream-access.ts';
 import { abort, idArg, idArgs, isSymbol } from './stream-args.ts';
 import { replyEntry } from './stream-reply.ts';
-
-const DOLLAR_IS_MEANINGLESS =
-  'ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.';
 
 interface Source {
   readonly group: StreamGroup;
@@ -39,16 +36,17 @@ const xreadgroup: Row = {
 };
 
 function* read(call: Call): Steps {
-  const options = parseReadOptions(call.args, true, call.session.isScript);
+  const options = parseReadOptions(call.args, true);
   const sources = openSources(call, options);
   const limit = limitOf(call, options);
   const reply = new ReadReply(call, sources.length);
   for (const [index, { group, after }] of sources.entries()) {
     const { length } = group.stream;
     const first = after === undefined ? group.stream.countThrough(group.lastDeliveredId) : 0;
-    if (after === undefined && first === length) continue;
+    const isEmpty = after === undefined && first === length;
     const keyArg = options.firstKey + index;
-    const consumer = activeConsumer(call, group, keyArg, options.groupArg + 1);
+    const consumer = seenConsumer(call, group, keyArg, options.groupArg + 1, isEmpty);
+    if (isEmpty) continue;
     reply.addKey(keyArg);
     if (after !== undefined) yield* redeliver(call, group, consumer, after, limit);
     else yield* deliver(call, group, options.needsAck ? consumer : undefined, first, Math.min(length - first, limit));
@@ -66,10 +64,14 @@ function openSources(call: Call, { firstKey, keyCount, groupArg }: ReadOptions):
     const group = opened?.get(name) ?? openGroup(call, arg, groupArg);
     opened?.set(name, group);
     const idAtArg = arg + keyCount;
-    if (isSymbol(args, idAtArg, '$')) abort(DOLLAR_IS_MEANINGLESS);
+    for (const symbol of '$+') if (isSymbol(args, idAtArg, symbol)) abort(meaningless(symbol));
     sources.push({ group, after: isSymbol(args, idAtArg, '>') ? undefined : idArg(args, idAtArg) });
   }
   return sources;
+}
+
+function meaningless(symbol: string): string {
+  return `ERR The ${symbol} ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The ${symbol} ID would just return an empty result set.`;
 }
 
 function openGroup(call: Call, keyArg: number, groupArg: number): StreamGroup {
@@ -92,7 +94,7 @@ function* deliver(call: Call, group: StreamGroup, owner: Consumer | undefined, f
   for (let done = 1; done <= count; done += 1) {
     const id = idAt(cursor);
     replyEntry(reply, id, cursor.value());
-    group.entriesRead = progress.afterReading(id, group.entriesRead);
+    group.entriesRead = progress.afterReading(id, group);
     group.lastDeliveredId = id;
     if (owner !== undefined) group.setPending({ id, owner: owner.number, deliveredAtMs, deliveries: 1 });
     if (done % STEP_ENTRIES === 0) {

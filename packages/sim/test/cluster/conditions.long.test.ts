@@ -1,7 +1,10 @@
-/** Tests the conditional commands on a simulated ring: in failovers, without a leader, and in a rolling upgrade. */
+/**
+ * Tests the conditional commands on a simulated ring: in failovers, without a leader, and in a rolling upgrade. The
+ * other commands from Redis 8 are tested in an upgrade, too.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CONDITIONS } from '@torc/base/ports/transport';
+import { CONDITIONS, REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import { RequestLog } from '@torc/cluster/replication/request-log';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { CallLog, type Intent } from '../../src/cluster/calls.ts';
@@ -152,4 +155,36 @@ test('the commands are rejected until the last member is upgraded, and then also
   await stop('a1');
   await startUpgraded('a1');
   assert.deepEqual(await repliesAt(story, 'a1', ...commands), ['"OK"', '1', '0', '1', 'null']);
+});
+
+test('the stream and rank options of Redis 8 are rejected while a member runs 0.2, also in scripts', async () => {
+  const story = await Story.start({ seed: 'streams', members: nodesOf('a', 3), copies: 3, lacks: [REDIS_8_COMMANDS] });
+  const { world } = story;
+  await story.write('a1', 'k', 'v', 'all');
+  await world.pass(3000);
+  const older = ['XADD s MAXLEN ~ 9 1 acked delref', 'XTRIM s MAXLEN 9', 'XREAD STREAMS + 0', 'ZRANK z withscore'];
+  for (const reply of await repliesAt(story, 'a1', ...older)) assert.doesNotMatch(reply, /^[A-Z]+ /);
+  const newer = [
+    'XADD s NOMKSTREAM MAXLEN ~ 9 LIMIT 5 ACKED 2 a b',
+    'XTRIM s MINID 0 DELREF',
+    'XREAD COUNT 1 STREAMS s +',
+    'XDELEX s IDS 1 9',
+    'XACKDEL s g IDS 1 9',
+    'ZREVRANK z a WITHSCORE',
+    "EVAL redis.call('XDEL','s',1);redis.pcall('XDELEX','s','IDS',1,9) 1 s",
+  ];
+  for (const reply of await repliesAt(story, 'a1', ...newer))
+    assert.match(reply, /^ERR member a. runs an older release/);
+  assert.deepEqual(await repliesAt(story, 'a1', 'XLEN s'), ['1']);
+
+  for (const member of world.members) {
+    await world.settle(member.stop());
+    member.lacks = [];
+    await world.settle(member.start());
+    await world.pass(3000);
+  }
+  for (const reply of await repliesAt(story, 'a1', ...newer)) assert.doesNotMatch(reply, /^[A-Z]+ /);
+  for (const queued of [newer.slice(1, 4), newer.slice(-1).concat('XDELEX s IDS 1 9')]) {
+    assert.doesNotMatch((await repliesAt(story, 'a2', 'MULTI', ...queued, 'EXEC')).at(-1) ?? '', /^[A-Z]+ /);
+  }
 });

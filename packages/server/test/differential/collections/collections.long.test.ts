@@ -11,7 +11,7 @@ import { torcOnly } from '@torc/testkit/processes/launch';
 import { LedRing } from '../../support/led-ring.ts';
 import { LoneNode } from '../../support/lone-node.ts';
 import { Coverage } from '../coverage.ts';
-import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { newerServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { runSuite, type SuiteRunOptions } from './suite-run.ts';
 import { rowsOf, SUITES } from './suites.ts';
 
@@ -24,6 +24,8 @@ interface Setup {
   readonly callsEach: number;
   start(): Promise<Servers>;
 }
+
+const REDIS_8 = newerServer('redis-server', '8.8', 'TORC_REDIS_8');
 
 const TINY = { treeSizes: TINY_TREE_SIZES };
 
@@ -57,12 +59,14 @@ const setups = SETUPS.filter(({ name }) => isSelected('TORC_DIFFERENTIAL_SETUPS'
 
 describe('Torc and redis-server treat collections alike', { skip: torcOnly || redisServerMissing }, () => {
   const coverage = new Coverage();
-  let redis: RedisProcess;
+  let redis7: RedisProcess;
+  let redis8: RedisProcess | undefined;
   before(async () => {
     // Redis checks the timeouts of blocked clients `hz` times a second.
-    redis = await RedisProcess.start('--hz', '500');
+    redis7 = await RedisProcess.start('--hz', '500');
+    if (REDIS_8.missing === false) redis8 = await RedisProcess.startProgram(REDIS_8.program, '--hz', '500');
   });
-  after(() => redis[Symbol.asyncDispose]());
+  after(() => Promise.all([redis7[Symbol.asyncDispose](), redis8?.[Symbol.asyncDispose]()]));
 
   for (const setup of setups) {
     describe(`${setup.name}, RESP${setup.protocol}`, () => {
@@ -74,23 +78,25 @@ describe('Torc and redis-server treat collections alike', { skip: torcOnly || re
 
       for (const suite of suites) {
         const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? setup.callsEach * rowsOf(suite).length);
-        test(`${suite.group}: ${commands} commands, seed ${seed}`, () =>
+        const { needsRedis8 = false } = suite;
+        test(`${suite.group}: ${commands} commands, seed ${seed}`, { skip: needsRedis8 && REDIS_8.missing }, () =>
           runSuite({
             ...servers,
             suite,
-            redisPort: redis.port,
+            redisPort: (needsRedis8 ? (redis8 as RedisProcess) : redis7).port,
             protocol: setup.protocol,
             seed,
             stream: SETUPS.indexOf(setup),
             commands,
             coverage,
             comparesEvents: servers.torcPorts.length === 1,
-          }));
+          }),
+        );
       }
     });
   }
 
-  test('every command succeeded at least once', { skip: setups.length < SETUPS.length }, () => {
+  test('every command succeeded at least once', { skip: setups.length < SETUPS.length || REDIS_8.missing }, () => {
     const names = suites.flatMap(rowsOf).map(({ name }) => name);
     assert.deepEqual(coverage.missing(new Set(), names), []);
   });

@@ -12,6 +12,8 @@ export interface Suite {
   readonly group: CommandGroup;
   /** The reply of TYPE for the suite's keys. */
   readonly type: string;
+  /** Whether the suite is compared with Redis 8.8 instead of 7.0, which has bugs in these commands. */
+  readonly needsRedis8?: boolean;
   /** Commands of other groups that belong to this suite, and are left out of the streams of string commands. */
   readonly owns?: Words;
   /** Commands of other groups that are also sent. */

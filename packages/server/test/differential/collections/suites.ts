@@ -46,7 +46,8 @@ export function rowsOf(suite: Suite): Command[] {
   return COMMANDS.rows
     .flatMap((row) => row.subcommands ?? [row])
     .filter(({ name }) => suiteOf(name) === suite || suite.borrows?.includes(name) === true)
-    .filter(({ name }) => !isNewer(name) && !name.endsWith('|help') && suite.omits?.includes(name) !== true);
+    .filter(({ name }) => suite.needsRedis8 === true || !isNewer(name))
+    .filter(({ name }) => !name.endsWith('|help') && suite.omits?.includes(name) !== true);
 }
 
 /** Returns the table's entry for a call. */

@@ -45,7 +45,8 @@ export const TABLE: Script = {
       if (isOnlyTorc(name)) continue;
       const theirs = inRedis.get(name);
       assert.ok(theirs !== undefined, `Redis has no ${name}`);
-      assert.equal(description(row), description(theirs));
+      const expected = description(theirs);
+      assert.equal(description(row), GAINED_OPTION.has(name) ? expected.replace(':"3"', ':"-3"') : expected);
       const subs = byName(theirs.parts[9] as ReplyTree);
       for (const [sub, described] of byName(row.parts[9] as ReplyTree)) {
         const other = subs.get(sub);
@@ -58,6 +59,9 @@ export const TABLE: Script = {
 };
 
 const SINCE_7_2: ReadonlySet<string> = new Set(['client|setinfo', 'client|no-touch']);
+
+/** These commands have had a variable arity since Redis 7.2. */
+const GAINED_OPTION: ReadonlySet<string> = new Set(['zrank', 'zrevrank']);
 
 /** Redis's texts for these start with the O(1) of finding the key, which would mislead if it stood alone. */
 const OWN_COMPLEXITY: ReadonlyMap<string, string> = new Map([

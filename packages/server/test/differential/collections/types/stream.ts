@@ -35,6 +35,8 @@ const LONG_IDLE_MS = 10_000_000;
 /** The two servers' clocks are read at different moments. */
 const TIME_TOLERANCE_MS = 60_000;
 
+const NEWER_FIELDS = /^(inactive|active-time|nacked-count|idmp-.*|[pi]ids-.*)$/;
+
 const GROUP_COMMANDS = [
   'xautoclaim',
   'xclaim',
@@ -56,6 +58,7 @@ const QUOTED_NAMES: Rule = {
 export const STREAM: Suite = {
   group: 'stream',
   type: 'stream',
+  needsRedis8: true,
   grow: (key, draw) =>
     draw.random.chance(85)
       ? ['XADD', key, '5-*', ...fields(draw)]
@@ -86,6 +89,8 @@ export const STREAM: Suite = {
       ...(draw.random.chance(3) ? ['odd'] : []),
     ],
     xtrim: (draw) => [draw.key(), ...trimming(draw)],
+    xdelex: (draw) => [draw.key(), ...deletion(draw)],
+    xackdel: (draw) => [draw.key(), group(draw), ...deletion(draw)],
     xclaim: (draw) => [
       draw.key(),
       group(draw),
@@ -100,7 +105,7 @@ export const STREAM: Suite = {
   rules: {
     ...Object.fromEntries(GROUP_COMMANDS.map((name) => [name, QUOTED_NAMES])),
     xadd: {
-      why: 'Redis 7.0 reports an unrelated error for `ms-*` when the sequence numbers are exhausted',
+      why: 'Redis reports an unrelated error for `ms-*` when the sequence numbers are exhausted',
       allows: (torc, redis, sent) =>
         sent.some((word) => word.endsWith('-*')) &&
         line(torc).includes('equal or smaller than the target stream top item') &&
@@ -131,10 +136,24 @@ function bound(draw: Draw, open: string): string {
 
 function trimming(draw: Draw): Words {
   const { random } = draw;
-  const limit = random.chance(10) ? ['LIMIT', draw.integer()] : [];
-  if (random.chance(15)) return ['MAXLEN', '~', '100000', ...limit];
+  const options = [...(random.chance(10) ? ['LIMIT', draw.integer()] : []), ...policy(draw)];
+  if (random.chance(15)) return ['MAXLEN', '~', '100000', ...options];
   const threshold = random.chance(50) ? ['MAXLEN', ...draw.maybe('='), draw.integer()] : ['MINID', id(draw)];
-  return random.chance(5) ? [...limit, 'MINID', '1', ...threshold] : [...threshold, ...limit];
+  return random.chance(5) ? [...options, 'MINID', '1', ...threshold] : [...threshold, ...options];
+}
+
+/** Mostly one policy for references or none, and sometimes two. */
+function policy(draw: Draw): Words {
+  const { random } = draw;
+  if (random.chance(30)) return [];
+  return draw.several(random.chance(95) ? 1 : 2, () => random.pick(['ACKED', 'acked', 'DELREF', 'KEEPREF']));
+}
+
+function deletion(draw: Draw): Words {
+  const { random } = draw;
+  const ids = draw.several(5, () => id(draw));
+  const list = ['IDS', random.chance(93) ? String(ids.length) : draw.integer(), ...ids];
+  return random.chance(85) ? [...policy(draw), ...list] : [...list, ...policy(draw)];
 }
 
 function claimOption(draw: Draw): Words {
@@ -153,7 +172,7 @@ function claimOption(draw: Draw): Words {
 function streams(draw: Draw, symbol: string): Words {
   const { random } = draw;
   const keys = draw.several(random.chance(70) ? 1 : 3, () => draw.key());
-  const special = (): string => (random.chance(95) ? symbol : random.pick(['$', '>']));
+  const special = (): string => (random.chance(symbol === '>' ? 95 : 50) ? symbol : random.pick(['$', '>', '+', '+']));
   return [
     ...draw.maybe('COUNT', draw.integer()),
     ...(random.chance(symbol === '>' ? 15 : 2) ? ['NOACK'] : []),
@@ -163,6 +182,12 @@ function streams(draw: Draw, symbol: string): Words {
     ...keys.map(() => (random.chance(symbol === '>' ? 65 : 15) ? special() : random.pick(['0', id(draw)]))),
     ...(random.chance(2) ? ['0'] : []),
   ];
+}
+
+/** Removes the fields of XINFO that Redis added after 7.0. Torc reports that version to clients. */
+function withoutNewerFields(reply: ReplyTree): ReplyTree {
+  const isNewer = (at: number): boolean => NEWER_FIELDS.test(reply.parts[at - (at % 2)]?.text ?? '');
+  return { ...reply, parts: reply.parts.filter((_, at) => !isNewer(at)).map(withoutNewerFields) };
 }
 
 /** Accepts nearly equal Unix times anywhere, nearly equal idle times where `isIdle` says, and any radix tree sizes. */
@@ -180,7 +205,7 @@ function timesAt(isIdle: (path: readonly number[]) => boolean): Rule {
     );
   };
   return {
-    why: 'times depend on the clock, and Torc has no radix tree',
-    allows: (torc, redis, sent) => agree(torc, redis, []) || QUOTED_NAMES.allows(torc, redis, sent),
+    why: 'times depend on the clock, Torc has no radix tree, and `XINFO` has only the fields of Redis 7.0',
+    allows: (torc, redis, sent) => agree(torc, withoutNewerFields(redis), []) || QUOTED_NAMES.allows(torc, redis, sent),
   };
 }

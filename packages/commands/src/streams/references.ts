@@ -1,0 +1,84 @@
+/**
+ * What a deletion does about the consumer groups that refer to an entry. A group refers to an entry that it has not
+ * read yet, or that is pending in it.
+ *
+ * - `keepref` deletes the entry, and leaves it pending.
+ * - `delref` deletes the entry, and removes it from the pending entries of all groups.
+ * - `acked` deletes the entry only if no group refers to it.
+ */
+import type { Stream } from '@torc/collections/types/stream';
+import { StreamGroup } from '@torc/collections/types/stream-group';
+import { MAX_ID, type StreamId } from '@torc/collections/types/stream-id';
+import { type CommandArgs, isWord } from '../args.ts';
+import { Pace } from '../slicing/pace.ts';
+import type { Steps } from '../slicing/sliced.ts';
+
+const POLICIES = ['keepref', 'delref', 'acked'] as const;
+export type ReferencePolicy = (typeof POLICIES)[number];
+
+export const POLICY_SYNTAX = '[KEEPREF | DELREF | ACKED]';
+
+export function policyAt(args: CommandArgs, arg: number): ReferencePolicy | undefined {
+  for (const policy of POLICIES) if (isWord(args, arg, policy)) return policy;
+  return undefined;
+}
+
+/** Searches all groups of a stream. There may be any number of them, so each method can yield between two groups. */
+export class References {
+  readonly #stream: Stream;
+  readonly #groupCount: number;
+  readonly #pace = new Pace();
+
+  constructor(stream: Stream) {
+    this.#stream = stream;
+    this.#groupCount = StreamGroup.count(stream);
+  }
+
+  get hasGroups(): boolean {
+    return this.#groupCount > 0;
+  }
+
+  /** Returns the greatest ID that every group has read. */
+  *lastReadByAll(): Steps<StreamId> {
+    let last = MAX_ID;
+    for (let rank = 0; rank < this.#groupCount; rank += 1) {
+      const { lastDeliveredId } = StreamGroup.at(this.#stream, rank);
+      if (lastDeliveredId.compare(last) < 0) last = lastDeliveredId;
+      if (this.#pace.endsStep(0)) yield;
+    }
+    return last;
+  }
+
+  *isReferenced(id: StreamId): Steps<boolean> {
+    for (let rank = 0; rank < this.#groupCount; rank += 1) {
+      if (this.#pace.endsStep(0)) yield;
+      const group = StreamGroup.at(this.#stream, rank);
+      if (group.lastDeliveredId.compare(id) < 0 || group.pending(id) !== undefined) return true;
+    }
+    return false;
+  }
+
+  *removePending(id: StreamId): Steps {
+    for (let rank = 0; rank < this.#groupCount; rank += 1) {
+      StreamGroup.at(this.#stream, rank).removePending(id);
+      if (this.#pace.endsStep(0)) yield;
+    }
+  }
+
+  /** Like `removePending`, for the stream's entries up to `last`. Entries that were deleted earlier stay pending. */
+  *removePendingThrough(last: StreamId): Steps {
+    const stream = this.#stream;
+    const { firstId } = stream;
+    for (let rank = 0; rank < this.#groupCount; rank += 1) {
+      const group = StreamGroup.at(stream, rank);
+      let id = group.pendingFrom(firstId)?.id;
+      while (id !== undefined && id.compare(last) <= 0) {
+        if (stream.has(id)) group.removePending(id);
+        const next = id.next();
+        id = next && group.pendingFrom(next)?.id;
+        if (this.#pace.endsStep(0)) yield;
+      }
+      if (this.#pace.endsStep(0)) yield;
+    }
+  }
+}

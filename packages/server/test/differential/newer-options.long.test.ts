@@ -1,0 +1,56 @@
+/** Compares with Redis 8.8 the newer options and commands that the generated calls do not reach. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { newerServer, RedisProcess } from '@torc/testkit/processes/redis-process';
+import { LoneNode } from '../support/lone-node.ts';
+import { Pair } from './pair.ts';
+import { line } from './reply-tree.ts';
+
+const REDIS = newerServer('redis-server', '8.8', 'TORC_REDIS_8');
+
+const RANKS = ['z a', 'z b', 'z none', 'none a', 'text a'].flatMap((target) =>
+  ['', ' WITHSCORE', ' withscores', ' WITHSCORE x'].flatMap((end) => [
+    `ZRANK ${target}${end}`,
+    `ZREVRANK ${target}${end}`,
+  ]),
+);
+
+describe('Torc and Redis 8.8', { skip: torcOnly || REDIS.missing }, () => {
+  let node: LoneNode;
+  let redis: RedisProcess;
+  before(async () => {
+    [node, redis] = await Promise.all([LoneNode.start(), RedisProcess.startProgram(REDIS.program)]);
+  });
+  after(() => Promise.all([node[Symbol.asyncDispose](), redis[Symbol.asyncDispose]()]));
+
+  async function assertSame(protocol: 2 | 3, commands: readonly string[]): Promise<void> {
+    using pair = await Pair.open(node.port, redis.port, protocol);
+    await pair.one('FLUSHALL');
+    for (const command of commands) {
+      const replies = await pair.one(...command.split(' '));
+      assert.equal(line(replies.torc), line(replies.redis), command);
+    }
+  }
+
+  for (const protocol of [2, 3] as const) {
+    test(`give the same ranks with scores in RESP${protocol}`, () =>
+      assertSame(protocol, ['ZADD z 1.5 a inf b', 'SET text x', ...RANKS]));
+  }
+
+  test('describe the commands alike', () => assertSame(2, ['COMMAND INFO xackdel xdelex zrank zrevrank']));
+
+  test('keep the same number of large entries with MAXLEN ~', () => {
+    const adds = Array.from({ length: 12 }, () => `XADD s MAXLEN ~ 5 1-* f ${'x'.repeat(5000)}`);
+    return assertSame(2, [...adds, 'XLEN s', 'XTRIM s MAXLEN ~ 0 LIMIT 2', 'XTRIM s MINID ~ 1-11']);
+  });
+
+  test('wake XREAD + with the last entry', async () => {
+    using reader = await Pair.open(node.port, redis.port, 2);
+    using writer = await Pair.open(node.port, redis.port, 2);
+    const read = reader.one('XREAD', 'BLOCK', '0', 'STREAMS', 'new', '+');
+    await writer.send(['MULTI', 'XADD new 1 a b', 'XADD new 2 c d', 'EXEC'].map((command) => command.split(' ')));
+    const replies = await read;
+    assert.equal(line(replies.torc), line(replies.redis));
+  });
+});
