@@ -77,7 +77,6 @@ const INSTEAD_WITHIN: ReadonlyMap<string, string> = new Map(
   (
     [
       ['Torc has no Lua debugger', 'script debug'],
-      ['to copy libraries, use FUNCTION LIST WITHCODE and FUNCTION LOAD', 'function dump restore'],
       ['Torc loads no modules', 'module load loadex unload'],
       ['use LATENCY HISTORY instead', 'latency graph'],
       ['use MEMORY STATS instead', 'memory malloc-stats'],

@@ -29,8 +29,8 @@ export async function restoreLibraries(link: NodeLink, all: readonly Library[], 
   const existing = new Map((await readLibraries(link)).map(({ name, source }) => [name, source]));
   const kept: string[] = [];
   for (const { name, source } of all) {
-    if (existing.get(name) === source) continue;
-    if (existing.has(name) && !replaces) kept.push(name);
+    // An identical library is loaded again, because an earlier attempt may have left it on one node only.
+    if ((existing.get(name) ?? source) !== source && !replaces) kept.push(name);
     else await link.ask(['FUNCTION', 'LOAD', 'REPLACE', latin1Bytes(source)]);
   }
   return kept;

@@ -65,7 +65,9 @@ export class KeyWriter implements KeySink {
 
   async library(code: Uint8Array, replaces: boolean = this.#replaces): Promise<void> {
     const reply = await this.#target.attempt(0, 'FUNCTION', 'LOAD', ...(replaces ? ['REPLACE'] : []), code);
-    if (!(reply instanceof ErrorReply) || (await this.#target.hasLibrary(code))) return;
+    if (!(reply instanceof ErrorReply)) return;
+    // After UNKNOWN, the library may be on that one node only.
+    if (!reply.text.startsWith('UNKNOWN') && (await this.#target.hasLibrary(code))) return;
     this.#tally.libraries -= 1;
     this.#tally.report(undefined, `skipped the library ${libraryTitle(code)}: the target answered ${reply.text}`);
   }

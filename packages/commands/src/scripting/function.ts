@@ -3,6 +3,7 @@ import { latin1Bytes } from '@torc/base/bytes';
 import { DiskError } from '@torc/base/errors';
 import { Glob } from '@torc/base/glob';
 import { SCRIPTS } from '@torc/base/ports/transport';
+import { sleep } from '@torc/node/time/sleep';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -11,11 +12,18 @@ import type { Render } from '../render.ts';
 import { statuses } from '../table/description.ts';
 import type { Container, Subcommand } from '../table/row.ts';
 import { sourceAt } from './invocation.ts';
+import type { Library, RestorePolicy } from './libraries.ts';
 import type { LibraryEntry } from './libraries-document.ts';
+import { decodePayload, encodePayload } from './libraries-payload.ts';
 import { isFlushMode, kill } from './script.ts';
 import type { RunningFunction } from './scripts.ts';
 
 const ON_ALL_SHARDS = ['request_policy:all_shards', 'response_policy:all_succeeded'];
+
+const RESTORE_POLICIES: readonly RestorePolicy[] = ['append', 'replace', 'flush'];
+
+/** The interpreter's steps after which FUNCTION RESTORE continues to compile in a later event-loop turn. */
+const STEPS_PER_TURN = 100_000;
 
 const OK: Render = (reply) => reply.ok();
 
@@ -56,6 +64,19 @@ export const functionCommand: Container = {
         else call.reply.error('ERR FUNCTION FLUSH cannot delete libraries inside a transaction');
       },
     },
+    dump: {
+      summary: 'Returns all libraries as a payload for FUNCTION RESTORE.',
+      complexity: 'O(N)',
+      run: ({ reply, server }) => reply.value(encodePayload(server.scripts.libraries.all.map(({ source }) => source))),
+    },
+    restore: {
+      flags: ['denyoom', 'noscript'],
+      summary: 'Stores the libraries of a payload from FUNCTION DUMP on every node: all of them, or none.',
+      complexity: 'O(N)',
+      syntax: 'serialized-value [FLUSH | APPEND | REPLACE]',
+      needsFeature: SCRIPTS,
+      ...changing(restore),
+    },
     list: {
       tips: ['nondeterministic_output_order'],
       summary: 'Lists the libraries and their functions.',
@@ -74,7 +95,8 @@ export const functionCommand: Container = {
 };
 
 /**
- * Builds a subcommand that changes the libraries. It replies once the change is on the disks of all reachable nodes.
+ * Builds a subcommand that changes the libraries. It replies once the change is on the disks of all reachable nodes,
+ * which must be a majority.
  */
 function changing(change: (call: Call) => Promise<Render>): Pick<Subcommand, 'writes' | 'tips' | 'begin' | 'run'> {
   return {
@@ -98,6 +120,28 @@ async function load(call: Call): Promise<Render> {
   const { name, functions } = server.scripts.describe(source);
   await server.scripts.libraries.load({ name, source, functions }, args.count > 3);
   return (reply) => reply.text(name);
+}
+
+async function restore(call: Call): Promise<Render> {
+  const { args, server } = call;
+  const { clock, scripts } = server;
+  if (args.count > 4) throw new CommandAborted(badSubcommand(args, 'FUNCTION'));
+  const policy = args.count === 3 ? 'append' : RESTORE_POLICIES.find((word) => call.isWord(3, word));
+  if (policy === undefined) {
+    throw new CommandAborted('ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.');
+  }
+  const libraries = new Map<string, Library>();
+  let turnBeganAt = scripts.interpreter.work;
+  for (const source of decodePayload(call.copy(2))) {
+    const { name, functions } = scripts.describe(source);
+    if (libraries.has(name)) throw new CommandAborted(`ERR Library '${name}' already exists`);
+    libraries.set(name, { name, source, functions });
+    if (scripts.interpreter.work - turnBeganAt < STEPS_PER_TURN) continue;
+    await sleep(clock, 1);
+    turnBeganAt = scripts.interpreter.work;
+  }
+  await scripts.libraries.restore([...libraries.values()], policy);
+  return OK;
 }
 
 function checkFlush(call: Call): void {

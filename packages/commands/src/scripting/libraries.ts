@@ -1,6 +1,10 @@
 /**
  * This node's function libraries: held in memory, stored in the data directory, and merged with those of its peers.
- * Changes run one at a time. A change is durable before it takes effect, and before it is sent to peers.
+ *
+ * 1. Changes run one at a time. A change is durable before it takes effect, and before it is sent to peers.
+ * 2. A change succeeds only if a majority of the members has stored it.
+ * 3. A change begins by reading a majority. It is therefore checked against every change that has succeeded before, and
+ *    gets a higher timestamp, whatever the clocks say.
  */
 import { sha1Hex } from '@torc/base/sha1';
 import type { DocumentExchange, DocumentReplica } from '@torc/node/membership/document-exchange';
@@ -15,7 +19,12 @@ import {
 import type { Program } from './lua/bridge.ts';
 
 /** The maximum size of all libraries, with tombstones. Published in `docs/reference/limits.md`. */
-const MAX_DOCUMENT_BYTES = 4 * 1024 * 1024;
+export const MAX_DOCUMENT_BYTES: number = 4 * 1024 * 1024;
+
+export const LIBRARIES_TOO_LARGE: string = `ERR all libraries together must not exceed ${MAX_DOCUMENT_BYTES} bytes: delete some`;
+const NO_MAJORITY = 'UNAVAILABLE a majority of the nodes cannot be reached: the libraries were not changed';
+const NOT_CONFIRMED =
+  'UNKNOWN this node has changed its libraries, but a majority of the nodes has not confirmed the change: it may be lost';
 
 export interface LibrariesParts {
   readonly wallMs: () => number;
@@ -24,8 +33,12 @@ export interface LibrariesParts {
   readonly write?: (bytes: Uint8Array) => Promise<void>;
 }
 
-type Edit = Omit<LibraryEntry, 'stamp'>;
-type Exchange = Pick<DocumentExchange, 'caughtUp' | 'spread'>;
+export type Library = Omit<LibraryEntry, 'stamp'>;
+
+/** What FUNCTION RESTORE does with existing libraries: keep all, replace those of the same name, or delete all. */
+export type RestorePolicy = 'append' | 'replace' | 'flush';
+
+type Exchange = Pick<DocumentExchange, 'caughtUp' | 'readMajority' | 'writeMajority'>;
 
 export class Libraries implements DocumentReplica {
   bytes: Uint8Array;
@@ -63,14 +76,29 @@ export class Libraries implements DocumentReplica {
     return this.#programs.get(entry);
   }
 
-  /** Like `delete` and `flush`, it rejects with a `CommandAborted` or a `DiskError` if nothing has changed. */
-  load(library: Edit, mayReplace: boolean): Promise<void> {
+  /**
+   * Like the other changes, it rejects with a `CommandAborted` or a `DiskError`. Nothing has changed then, unless the
+   * message starts with `UNKNOWN`.
+   */
+  load(library: Library, mayReplace: boolean): Promise<void> {
     return this.#change(() => {
-      const { name, functions } = library;
+      const { name } = library;
       if (!mayReplace && this.#has(name)) throw new CommandAborted(`ERR Library '${name}' already exists`);
-      const taken = functions.find((one) => (this.#owners.get(one.name.toLowerCase())?.name ?? name) !== name);
-      if (taken !== undefined) throw new CommandAborted(`ERR Function ${taken.name} already exists`);
+      const others = this.all.filter((entry) => entry.name !== name);
+      requireUniqueFunctions(others, [library]);
       return [library];
+    });
+  }
+
+  /** Adds all of the libraries, or none. Their names must differ. */
+  restore(libraries: readonly Library[], policy: RestorePolicy): Promise<void> {
+    const names = new Set(libraries.map(({ name }) => name));
+    return this.#change(() => {
+      const existing = policy === 'append' ? this.all.find(({ name }) => names.has(name)) : undefined;
+      if (existing !== undefined) throw new CommandAborted(`ERR Library ${existing.name} already exists`);
+      const others = this.all.filter(({ name }) => !names.has(name));
+      requireUniqueFunctions(policy === 'flush' ? [] : others, libraries);
+      return policy === 'flush' ? [...libraries, ...others.map(({ name }) => tombstone(name))] : libraries;
     });
   }
 
@@ -98,17 +126,18 @@ export class Libraries implements DocumentReplica {
     return this.all.some((entry) => entry.name === name);
   }
 
-  async #change(plan: () => readonly Edit[]): Promise<void> {
+  async #change(plan: () => readonly Library[]): Promise<void> {
+    if ((await this.#exchange?.readMajority()) === false) throw new CommandAborted(NO_MAJORITY);
     await this.#inOrder(() => {
       const stamp = this.#document.reduce((least, entry) => Math.max(least, entry.stamp + 1), this.#parts.wallMs());
       const edits = plan().map((edit) => ({ ...edit, stamp: Math.floor(stamp) }));
       const document = merge(this.#document, edits);
       if (edits.some(({ source }) => source !== '') && encodeLibraries(document).length > MAX_DOCUMENT_BYTES) {
-        throw new CommandAborted(`ERR all libraries together must not exceed ${MAX_DOCUMENT_BYTES} bytes: delete some`);
+        throw new CommandAborted(LIBRARIES_TOO_LARGE);
       }
       return this.#adopt(document);
     });
-    await this.#exchange?.spread();
+    if ((await this.#exchange?.writeMajority()) === false) throw new CommandAborted(NOT_CONFIRMED);
   }
 
   async #adopt(document: LibrariesDocument): Promise<void> {
@@ -135,6 +164,15 @@ export class Libraries implements DocumentReplica {
   }
 }
 
-function tombstone(name: string): Edit {
+/** Throws a `CommandAborted` if one of the `added` libraries has a function whose name is taken. */
+function requireUniqueFunctions(kept: readonly Library[], added: readonly Library[]): void {
+  const taken = new Set(kept.flatMap(({ functions }) => functions.map(({ name }) => name.toLowerCase())));
+  for (const { name } of added.flatMap(({ functions }) => functions)) {
+    if (taken.has(name.toLowerCase())) throw new CommandAborted(`ERR Function ${name} already exists`);
+    taken.add(name.toLowerCase());
+  }
+}
+
+function tombstone(name: string): Library {
   return { name, source: '', functions: [] };
 }

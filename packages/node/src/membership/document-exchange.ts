@@ -8,6 +8,8 @@
  *    to have this node's document. A node therefore also passes on changes that it received from others, and nothing is
  *    sent while all members have the same document.
  * 3. Nothing is sent to a peer that does not announce the document's feature.
+ * 4. A majority is counted among the members that keep the document: all but those that are connected and do not
+ *    announce its feature, such as embedded nodes.
  */
 import { equalBytes } from '@torc/base/bytes';
 import { CodecError, DiskError } from '@torc/base/errors';
@@ -51,7 +53,7 @@ export interface DocumentReplica {
 export interface DocumentExchangeParts {
   readonly name: DocumentName;
   readonly clock: Clock;
-  readonly peers: Pick<Peers, 'ask' | 'handlers' | 'hasFeature'>;
+  readonly peers: Pick<Peers, 'ask' | 'handlers' | 'hasFeature' | 'isConnected'>;
   readonly others: () => readonly number[];
   readonly replica: DocumentReplica;
 }
@@ -99,6 +101,32 @@ export class DocumentExchange {
     await Promise.all(this.#behind().map((actor) => this.#exchange(actor)));
   }
 
+  /**
+   * Merges the documents of a majority into this node's, which then has every change that a majority has stored.
+   * Resolves with false if too few members have replied within `REPLY_MS`.
+   */
+  readMajority(): Promise<boolean> {
+    const { peers, neededCount } = this.#quorum();
+    let replyCount = 0;
+    return new Promise((resolve) => {
+      if (neededCount === 0) resolve(true);
+      const exchanges = peers.map(async (actor) => {
+        if ((await this.#exchange(actor)) && (replyCount += 1) === neededCount) resolve(true);
+      });
+      void runAside(
+        this.#parts.clock,
+        Promise.all(exchanges).finally(() => resolve(false)),
+      );
+    });
+  }
+
+  /** Like `spread`, and resolves with whether a majority has confirmed that it stores the document. */
+  async writeMajority(): Promise<boolean> {
+    const { peers, neededCount } = this.#quorum();
+    const outcomes = await Promise.all(peers.map((actor) => this.#exchange(actor)));
+    return outcomes.filter(Boolean).length >= neededCount;
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#retry?.cancel();
@@ -129,6 +157,14 @@ export class DocumentExchange {
     this.#onTried();
   }
 
+  /** Returns the connected peers that keep the document, and how many of them make a majority with this node. */
+  #quorum(): { readonly peers: readonly number[]; readonly neededCount: number } {
+    const { others, peers } = this.#parts;
+    const connected = others().filter((actor) => peers.hasFeature(actor, this.#protocol.feature));
+    const absent = others().filter((actor) => !connected.includes(actor) && !peers.isConnected(actor));
+    return { peers: connected, neededCount: Math.floor((1 + connected.length + absent.length) / 2) };
+  }
+
   #behind(): number[] {
     const { others, peers, replica } = this.#parts;
     return others().filter(
@@ -136,15 +172,19 @@ export class DocumentExchange {
     );
   }
 
-  async #exchange(actor: number): Promise<void> {
+  /** Resolves with whether the peer has stored this node's document, and this node the peer's. */
+  async #exchange(actor: number): Promise<boolean> {
     const { clock, peers, replica } = this.#parts;
     const document = replica.bytes;
     const reply = await peers.ask(actor, { kind: this.#protocol.request, document }, clock.monotonicMs() + REPLY_MS);
+    let isComplete = false;
     if (typeof reply !== 'string' && reply.kind === this.#protocol.reply && !this.#isClosed) {
-      await this.#take(actor, ('document' in reply ? reply.document : undefined) ?? document);
+      const merged = ('document' in reply ? reply.document : undefined) ?? document;
+      isComplete = (await this.#take(actor, merged)) === undefined;
     }
     this.#noteTried(actor);
     this.#retryLater();
+    return isComplete;
   }
 
   /**

@@ -85,10 +85,10 @@ test('a user is unlimited only with all commands, keys, channels and databases',
 test('rules about commands that Torc lacks are kept and named; a file may name unknown ones, too', () => {
   const user = applyRules(
     NEW_USER,
-    '+hset +@hash +pfdebug +get +select|1 -xgroup|create -function|dump -client|tracking +@read'.split(' '),
+    '+hset +@hash +pfdebug +get +select|1 -xgroup|create -script|debug -client|tracking +@read'.split(' '),
     strict,
   );
-  assert.deepEqual(rulesWithoutEffect(user, catalog), ['+pfdebug', '-function|dump', '-client|tracking']);
+  assert.deepEqual(rulesWithoutEffect(user, catalog), ['+pfdebug', '-script|debug', '-client|tracking']);
   assert.throws(() => applyRules(NEW_USER, ['+json.get'], strict), /Unknown command/);
   const fromFile = applyRules(NEW_USER, ['+json.get', '+@json'], lenient);
   assert.deepEqual(rulesWithoutEffect(fromFile, catalog), ['+json.get', '+@json']);

@@ -75,6 +75,7 @@ class World {
       peers: {
         handlers,
         hasFeature: (to) => this.#links.has(`${actor}${to}`),
+        isConnected: (to) => this.#links.has(`${actor}${to}`),
         ask: (to, ask) => this.#ask(actor, to, ask),
       },
       others: () => ACTORS.filter((other) => other !== actor),

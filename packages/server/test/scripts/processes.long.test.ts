@@ -77,7 +77,7 @@ test('a script may recurse deeply, and create more garbage than the memory limit
   assert.equal(await ask(node, 'EVAL', garbage, '0'), '1006');
 });
 
-test('libraries are durable, and reach a node that was down', options, async () => {
+test('libraries are durable, need a majority, and reach a node that was down', options, async () => {
   const library = (name: string): string =>
     `#!lua name=${name}\nredis.register_function('${name}', function() return 7 end)`;
   await using ring = await TorcRing.start(3);
@@ -86,7 +86,9 @@ test('libraries are durable, and reach a node that was down', options, async () 
   await ring.node(3).kill();
   await ask(ring.node(2), 'FUNCTION', 'DELETE', 'old');
   await ask(ring.node(2), 'FUNCTION', 'LOAD', library('new'));
-  for (const number of [1, 2]) await ring.node(number).kill();
+  await ring.node(2).kill();
+  assert.match(await ask(ring.node(1), 'FUNCTION', 'LOAD', library('lost')), /UNAVAILABLE .*majority/);
+  await ring.node(1).kill();
   await Promise.all([ring.node(1).restart(), ring.node(3).restart()]);
   await until(
     'n3 has the new library',

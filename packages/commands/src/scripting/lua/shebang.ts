@@ -1,4 +1,6 @@
 /** Parses the optional first line of a program, such as `#!lua flags=no-writes` or `#!lua name=mylib`. */
+import { latin1Bytes, latin1Text } from '@torc/base/bytes';
+import { splitInline } from '@torc/wire/resp/inline';
 
 /**
  * The flags of scripts and functions. Only `no-writes` and `no-cluster` have an effect. `allow-key-locking` is a flag
@@ -31,7 +33,7 @@ export class ProgramError extends Error {
 export function scriptFlags(source: string): readonly string[] | undefined {
   if (!source.startsWith('#!')) return undefined;
   if (!source.includes('\n')) throw new ProgramError('ERR Invalid script shebang');
-  const [engine = '', ...options] = wordsOf(source);
+  const [engine = '', ...options] = wordsOf(source, 'ERR Invalid engine in script shebang');
   if (engine !== '#!lua') throw new ProgramError(`ERR Unexpected engine in script shebang: ${shown(engine)}`);
   return options.flatMap((option) => {
     if (!option.startsWith('flags=')) throw new ProgramError(`ERR Unknown lua shebang option: ${shown(option)}`);
@@ -46,7 +48,7 @@ export function scriptFlags(source: string): readonly string[] | undefined {
 export function libraryName(source: string): string {
   if (!source.startsWith('#!')) throw new ProgramError('ERR Missing library metadata');
   if (!source.includes('\n')) throw new ProgramError('ERR Invalid library metadata');
-  const [engine = '', ...options] = wordsOf(source);
+  const [engine = '', ...options] = wordsOf(source, 'ERR Invalid library metadata');
   let name: string | undefined;
   for (const option of options) {
     if (!/^name=/i.test(option)) throw new ProgramError(`ERR Invalid metadata value given: ${shown(option)}`);
@@ -75,8 +77,12 @@ export function withoutShebang(source: string): string {
   return source.startsWith('#!') ? source.slice(source.indexOf('\n')) : source;
 }
 
-function wordsOf(source: string): string[] {
-  return source.slice(0, source.indexOf('\n')).match(/[^ \t\r]+/g) ?? [];
+/** Splits the first line, whose words may be quoted like those of an inline command. */
+function wordsOf(source: string, unbalancedReply: string): string[] {
+  const line = latin1Bytes(source.slice(0, source.indexOf('\n')));
+  const words = splitInline(line, 0, line.length);
+  if (words === undefined) throw new ProgramError(unbalancedReply);
+  return words.map((word) => latin1Text(word));
 }
 
 function shown(word: string): string {

@@ -72,6 +72,8 @@ return {cjson.encode({1, 'a/b', {k = cjson.null}}), cjson.decode('[1.5, null, 2]
 return cmsgpack.unpack(cmsgpack.pack({ARGV[2], 2^40}))
 #!lua↵return 1 + nil
 #!lua flags=no-writes,allow-oom↵return redis.call('SET', KEYS[1], 1)
+#!lua flags="no-writes"↵return redis.call('SET', KEYS[1], 1)
+#!lua flags="no-writes↵return 1
 #!lua flags=nope↵return 1
 #!lua name=x↵return 1
 #!python↵return 1
@@ -96,6 +98,9 @@ const BAD_LIBRARIES = [
   '#!lua name=a other=b\n',
   '#!lua name=a-b\n',
   '#!other name=a\n',
+  '#!lua name="a\n',
+  '#!lua name="a"b\n',
+  '#!lua name=""\n',
   '#!lua name=a\nreturn 1',
   '#!lua name=a\nreturn 1 +',
   ...[
@@ -119,6 +124,7 @@ export const LUA_COMMANDS: Script = {
       await judge.same('EVAL', source, '2', '{s}1', '{s}2', 'one', Uint8Array.of(0, 200, 13));
     await compareScriptCommands(judge);
     await compareFunctions(judge);
+    await compareDumps(judge);
     await comparePermissions(judge);
     await judge.same('FLUSHALL');
   },
@@ -186,6 +192,32 @@ function compareFunctions(judge: Judge): Promise<void> {
     ['FUNCTION', 'FLUSH'],
     ['FUNCTION', 'LIST'],
   ]);
+}
+
+/** Each server restores the payloads of both. They differ, because Redis compresses a source. */
+async function compareDumps(judge: Judge): Promise<void> {
+  const library = (header: string, name: string): string =>
+    `#!lua ${header}\nredis.register_function('${name}', function() return [[${header.repeat(20)}]] end)`;
+  await judge.same('FUNCTION', 'DUMP');
+  await judge.same('FUNCTION', 'LOAD', library('name="a"', 'f'));
+  const { torc, redis } = await judge.both('FUNCTION', 'DUMP');
+  await judge.same('SET', 'dumped', 'value');
+  const ofKey = Buffer.from((await judge.same('DUMP', 'dumped')).redis.text ?? '', 'latin1');
+  for (const rest of [[ofKey], ['short'], ['x', 'MERGE'], ['x', 'FLUSH', 'NOW']]) {
+    await judge.same('FUNCTION', 'RESTORE', ...rest);
+  }
+  const existing = [library("name='a'", 'g'), library('"name=b"', 'f'), library('name=b', 'g')];
+  for (const payload of [torc, redis].map(({ text }) => Buffer.from(text ?? '', 'latin1'))) {
+    for (const source of existing) {
+      for (const policy of [[], ['APPEND'], ['replace'], ['FLUSH']]) {
+        await judge.same('FUNCTION', 'FLUSH');
+        await judge.same('FUNCTION', 'LOAD', source);
+        await judge.same('FUNCTION', 'RESTORE', payload, ...policy);
+        for (const name of ['f', 'g']) await judge.same('FCALL', name, '0');
+      }
+    }
+  }
+  await judge.same('FUNCTION', 'FLUSH');
 }
 
 function comparePermissions(judge: Judge): Promise<void> {

@@ -1,0 +1,52 @@
+/**
+ * The payload of FUNCTION DUMP and FUNCTION RESTORE: the sources of libraries as in an RDB file, and the trailer of a
+ * DUMP payload.
+ */
+import { latin1Bytes, latin1Text } from '@torc/base/bytes';
+import { CodecError } from '@torc/base/errors';
+import { OPCODE } from '@torc/rdb/format';
+import { openPayload, sealPayload } from '@torc/rdb/payload';
+import { Input, OVERSIZED } from '@torc/rdb/read/input';
+import { RdbOutput } from '@torc/rdb/write/rdb-output';
+import { CommandAborted } from '../errors.ts';
+import { LIBRARIES_TOO_LARGE, MAX_DOCUMENT_BYTES } from './libraries.ts';
+import { MAX_SOURCE_BYTES } from './lua/interpreter.ts';
+
+const MALFORMED = 'ERR the payload has a malformed library';
+
+export function encodePayload(sources: readonly string[]): Uint8Array {
+  const out = new RdbOutput(1024);
+  for (const source of sources) {
+    out.u8(OPCODE.library);
+    out.string(latin1Bytes(source));
+  }
+  return sealPayload(out);
+}
+
+/** Yields the sources one by one. Throws a `CommandAborted` if the payload is invalid or exceeds a limit. */
+export function* decodePayload(bytes: Uint8Array): Generator<string, void, void> {
+  if (bytes.length > MAX_DOCUMENT_BYTES) throw new CommandAborted(LIBRARIES_TOO_LARGE);
+  const payload = openPayload(bytes);
+  if (payload === undefined) throw new CommandAborted('ERR DUMP payload version or checksum are wrong');
+  const input = new Input(MAX_SOURCE_BYTES);
+  input.push(payload.value);
+  let totalBytes = 0;
+  while (input.unreadBytes > 0) {
+    if (input.tryByte() !== OPCODE.library) throw new CommandAborted('ERR given type is not a function');
+    const source = readSource(input);
+    totalBytes += source.length;
+    if (totalBytes > MAX_DOCUMENT_BYTES) throw new CommandAborted(LIBRARIES_TOO_LARGE);
+    yield latin1Text(source);
+  }
+}
+
+function readSource(input: Input): Uint8Array {
+  try {
+    const source = input.tryString();
+    if (source === undefined) throw new CommandAborted(MALFORMED);
+    if (source === OVERSIZED) throw new CommandAborted(`ERR a library may have at most ${MAX_SOURCE_BYTES} bytes`);
+    return source;
+  } catch (error) {
+    throw error instanceof CodecError ? new CommandAborted(MALFORMED) : error;
+  }
+}

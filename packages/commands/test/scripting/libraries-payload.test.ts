@@ -1,0 +1,30 @@
+/** FUNCTION RESTORE rejects payloads that are malformed or too large, although their checksum is right. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { OPCODE } from '@torc/rdb/format';
+import { sealPayload } from '@torc/rdb/payload';
+import { RdbOutput } from '@torc/rdb/write/rdb-output';
+import { decodePayload, encodePayload } from '../../src/scripting/libraries-payload.ts';
+
+function sealed(...bytes: number[]): Uint8Array {
+  const out = new RdbOutput(64);
+  out.raw(Uint8Array.from(bytes));
+  return sealPayload(out);
+}
+
+test('a payload keeps every byte of its sources', () => {
+  const sources = ['\0\xff', 'x'.repeat(256 * 1024)];
+  assert.deepEqual([...decodePayload(encodePayload(sources))], sources);
+});
+
+test('a source that is cut off or has an unknown encoding is an error reply', () => {
+  for (const rest of [[], [5, 0x61], [0xff]]) {
+    assert.throws(() => [...decodePayload(sealed(OPCODE.library, ...rest))], /^CommandAborted: ERR .*malformed/);
+  }
+});
+
+test('the limits on one library and on all libraries apply', () => {
+  assert.throws(() => [...decodePayload(encodePayload(['x'.repeat(256 * 1024 + 1)]))], /at most 262144 bytes/);
+  const many = Array.from({ length: 17 }, () => 'x'.repeat(256 * 1024));
+  assert.throws(() => [...decodePayload(encodePayload(many))], /must not exceed 4194304 bytes/);
+});
