@@ -13,6 +13,7 @@
 import { LuaClosure, type Prototype } from './compiler/closure.ts';
 import { compile } from './compiler/compile.ts';
 import { installLibraries } from './libraries/install.ts';
+import { Rand48 } from './libraries/math.ts';
 import { isStackOverflow } from './runtime/errors.ts';
 import { createLibrary, type Members } from './runtime/host-function.ts';
 import type { Budget } from './runtime/meter.ts';
@@ -26,9 +27,15 @@ export type Script = Prototype;
 export class Machine {
   /** After a run, its `steps` and `allocatedBytes` say what the run used. */
   readonly runtime: Runtime = new Runtime();
+  readonly #generator = new Rand48();
 
   constructor() {
-    installLibraries(this.runtime);
+    installLibraries(this.runtime, this.#generator);
+  }
+
+  /** Sets the state of `math.random`, an integer below 2^48. Otherwise its sequence continues from run to run. */
+  setRandomState(state: number): void {
+    this.#generator.setState(state);
   }
 
   /** Sets a global, such as `KEYS`, which scripts themselves cannot do. `undefined` removes it. */

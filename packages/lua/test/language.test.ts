@@ -28,6 +28,22 @@ const RESULTS: readonly (readonly [source: string, ...results: Value[]])[] = [
   ['return ("key:12 (a(b))"):match("^(%a+):(%d+) ()(%b())$")', 'key', '12', 8, '(a(b))'],
   ['return ("abc"):gsub("%w", "%0%0", 2)', 'aabbc', 2],
   ['local t = {3, 1, 2} table.sort(t) table.insert(t, 1, 0) return table.remove(t), table.concat(t, ",")', 3, '0,1,2'],
+  ['return cjson.encode({a = 1, b = 2}), cjson.encode({b = 2, a = 1})', '{"a":1,"b":2}', '{"a":1,"b":2}'],
+  ['return cjson.encode({a = 1, b = 2, c = 3, dd = 4, eee = 5})', '{"a":1,"eee":5,"c":3,"b":2,"dd":4}'],
+  ['local t = {} for i = 1, 3 do t[i] = i end t[2] = nil return #t, #{1, nil, 3}', 1, 3],
+  ['return cjson.decode_array_with_array_mt(), cjson.encode(cjson.decode("[]"))', false, '{}'],
+  [
+    `cjson.decode_array_with_array_mt(true) local t = cjson.decode("[[], {}]") t.name = 1
+     return cjson.encode(t), cjson.encode(getmetatable(t)), (pcall(rawset, getmetatable(t), "x", 1))`,
+    '[[],{}]',
+    '{"__is_cjson_array":true}',
+    false,
+  ],
+  [
+    'local began = os.clock() while os.clock() - began < 0.001 do end return next(os), next(os, "clock")',
+    'clock',
+    undefined,
+  ],
   ['math.randomseed(0) return math.random(1000000)', 170829],
   ['return cjson.encode(cjson.decode([[{"a":[1,null,"\\u00e9/"]}]]))', '{"a":[1,null,"\xc3\xa9\\/"]}'],
   ['return cmsgpack.pack({1, -200, "a"}), cmsgpack.unpack("\\129\\161k\\195").k', '\x93\x01\xd1\xff\x38\xa1a', true],

@@ -89,17 +89,32 @@ it('long lists of arguments count as depth', () => {
   assertEndsAt('depth', source, {});
 });
 
-it('a measurement of the heap discounts small garbage, but neither live data nor large strings', () => {
+it('a measurement of the heap discounts garbage of any size, but not live data', () => {
   const maxMemoryBytes = 1_000_000;
   const garbage = 'for i = 1, 3e4 do local s = "key:" .. i .. ":suffix" end';
   assertEndsAt('memory', garbage, { maxMemoryBytes });
   assert.deepEqual(evaluate(garbage, { maxMemoryBytes, measureHeap: () => 0 }, machine), []);
-  assertEndsAt('memory', garbage, { maxMemoryBytes, measureHeap: () => 900_000 });
-  assertEndsAt('memory', 'for i = 1, 11 do local s = ("a"):rep(1e5) end', { maxMemoryBytes, measureHeap: () => 0 });
+  assertEndsAt('memory', garbage, { maxMemoryBytes, measureHeap: () => 1_000_000 });
+  assert.deepEqual(evaluate(garbage, { maxMemoryBytes, measureHeap: () => 990_000 }, machine), []);
+  const large = 'for i = 1, 100 do local s = ("a"):rep(1e5) end';
+  assert.deepEqual(evaluate(large, { maxMemoryBytes, measureHeap: () => 0 }, machine), []);
+});
+
+it('measurements stay rare when the live data is just below the limit', () => {
+  let count = 0;
+  const measureHeap = (): number => ((count += 1), 990_000);
+  evaluate('for i = 1, 1e4 do local s = ("a"):rep(976) end', { maxMemoryBytes: 1_000_000, measureHeap }, machine);
+  assert.ok(count <= 80, `${count} measurements for ten times the limit`);
+});
+
+it('comparing a string with a constant does not count it again after each append', () => {
+  const source =
+    "local s = '' for i = 1, 2000 do if s ~= '' then s = s .. ',' end s = s .. ('x'):rep(60) end return #s";
+  assert.deepEqual(evaluate(source, { maxMemoryBytes: 1_000_000 }, machine), [121_999]);
 });
 
 describe('a slow operation spends steps in proportion', () => {
-  const sparse = 'local t = {1, [2] = 1} for i = 2, 40 do t[2^i] = 1 end';
+  const sparse = `local t = {${Array.from({ length: 41 }, (_, bits) => `[2^${bits}] = 1`).join()}}`;
   const lengths = ['#t', 'table.getn(t)', 'unpack(t, 1, 1)'];
   const conversions = ['string.len(0.1)', '0.1 .. ""', 'cjson.encode(0.1)'];
   for (const operation of [...lengths, ...conversions, 'string.find("", "[a]" .. i)']) {

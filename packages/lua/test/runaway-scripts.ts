@@ -18,6 +18,7 @@ export const ENDLESS: readonly string[] = [
   'string.find(("("):rep(1e5), "%b()")',
   'string.find(("a"):rep(1e6), ("a"):rep(5e5) .. "b", 1, true)',
   'table.insert({}, -2^31, 1)',
+  'local t = {} for i = 1, 1024 do t[-i] = 1 end for i = 1, 5000 do t[-i] = nil t[-i - 1024] = 1 end',
   'local t = {} for i = 1, 5000 do t[i] = i end for i = 1, 4999 do t[i] = nil end while true do next(t) end',
   `${LONG} local other = long:sub(2) .. "a" while long == other do end`,
   `${LONG} local t = {} while true do t[long] = t[long] end`,

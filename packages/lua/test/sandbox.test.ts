@@ -7,7 +7,7 @@ import { LuaFunction, Userdata, type Value } from '../src/runtime/values.ts';
 import { evaluate } from './evaluate.ts';
 
 it('the globals of JavaScript, and those of Lua that do I/O, do not exist', () => {
-  const names = 'process globalThis constructor __proto__ require os io debug package dofile loadfile print setfenv';
+  const names = 'process globalThis constructor __proto__ require io debug package dofile loadfile print setfenv';
   const machine = new Machine();
   for (const name of names.split(' ')) {
     const message = `user_script:1: Script attempted to access nonexistent global variable '${name}'`;
@@ -42,7 +42,9 @@ it('everything that a script can reach from the globals is a Lua value, and read
 
 it('no operation modifies a read-only table', () => {
   const machine = new Machine();
-  machine.defineLibrary('host', {}).array.push(2, 1);
+  const host = machine.defineLibrary('host', {});
+  host.set(1, 2);
+  host.set(2, 1);
   const attempts = [
     'x = 1',
     'type = nil',

@@ -150,17 +150,20 @@ function addLoss({ lossCounts, losses }: Report, { kind, key, detail }: Loss): s
   return key === undefined ? detail : `key ${quoted(key.name)} in database ${key.db}: ${detail}`;
 }
 
-const LOSS_TEXTS: Readonly<Record<LossKind, (keys: string) => string>> = {
+const LOSS_TEXTS: Readonly<Record<LossKind, (keys: string, count: number) => string>> = {
   'field-expiries': (keys) => `the field expiries of ${keys}`,
   siblings: (keys) => `the older siblings of ${keys}`,
   libraries: () => 'the function libraries',
+  'refused-library': (_, count) => `${count} function ${count === 1 ? 'library' : 'libraries'} that Redis would refuse`,
   changing: (keys) => `${keys} that kept changing`,
   unreadable: (keys) => `${keys} that could not be read`,
 };
 
 function summaryText(path: string, { keys, libraries, bytes, lossCounts }: Report): string {
   const code = libraries === 0 ? '' : ` and ${libraries} function ${libraries === 1 ? 'library' : 'libraries'}`;
-  const lost = Object.entries(lossCounts).map(([kind, count]) => LOSS_TEXTS[kind as LossKind](countText(count, 'key')));
+  const lost = Object.entries(lossCounts).map(([kind, count]) =>
+    LOSS_TEXTS[kind as LossKind](countText(count, 'key'), count),
+  );
   const rest = lost.length === 0 ? '' : `Left out: ${lost.join('; ')}.\n`;
   return `Exported ${countText(keys, 'key')}${code} to ${path} (${sizeText(bytes)}).\n${rest}`;
 }

@@ -6,11 +6,14 @@ import type { RdbKey } from '@torc/rdb/events';
 import { REDIS_7_0_VERSION, REDIS_7_4_VERSION, TYPE } from '@torc/rdb/format';
 import { ValueReader } from '@torc/rdb/read/value-reader';
 import { RdbWriter } from '@torc/rdb/write/rdb-writer';
+import { rdbLibraryCheck } from '@torc/server/scripts/exported-libraries';
 import { JsonLinesEncoder } from '../json-lines/encoder.ts';
 
 export interface ExportFormat {
   readonly keepsFieldExpiries: boolean;
   start(): Iterable<Uint8Array>;
+  /** Returns why the readers of the format could not load the library. It is called once for each library. */
+  libraryProblem(code: Uint8Array): string | undefined;
   library(code: Uint8Array): Iterable<Uint8Array>;
   /**
    * Returns a function that encodes each part of the key's value in turn. It throws a `CodecError` if the format cannot
@@ -27,6 +30,7 @@ export function rdbFormat(): ExportFormat {
   return {
     keepsFieldExpiries: false,
     start: () => [writer.header()],
+    libraryProblem: rdbLibraryCheck(),
     library: (code) => [writer.library(code)],
     key(key, warn) {
       let partCount = 0;
@@ -58,6 +62,7 @@ export function jsonLinesFormat(): ExportFormat {
   return {
     keepsFieldExpiries: true,
     start: () => [],
+    libraryProblem: () => undefined,
     library: (code) => [Buffer.from(new JsonLinesEncoder().encode({ kind: 'library', code }))],
     key(key) {
       const reader = new ValueReader(REDIS_7_4_VERSION, key);

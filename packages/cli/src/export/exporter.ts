@@ -12,7 +12,7 @@ import type { ExportFormat } from './export-format.ts';
 import type { ExportSource, ValuePart } from './export-source.ts';
 
 /** The data that an export can leave out. The last two affect a whole key. */
-export type LossKind = 'field-expiries' | 'siblings' | 'libraries' | 'changing' | 'unreadable';
+export type LossKind = 'field-expiries' | 'siblings' | 'libraries' | 'refused-library' | 'changing' | 'unreadable';
 
 export interface Loss {
   readonly kind: LossKind;
@@ -50,6 +50,11 @@ export class Exporter {
   async copyLibraries(source: ExportSource): Promise<void> {
     try {
       for (const code of await source.libraries()) {
+        const detail = this.#format.libraryProblem(code);
+        if (detail !== undefined) {
+          this.#listener.onLoss({ kind: 'refused-library', detail });
+          continue;
+        }
         await this.#file.append(this.#format.library(code));
         this.libraryCount += 1;
       }

@@ -57,6 +57,23 @@ describe('torc export', { skip: torcOnly || redisServerMissing }, () => {
     assert.equal(await run(client, 'FCALL', 'one', 0), 1);
   });
 
+  test('libraries that Redis would refuse are left out of an RDB file, and kept in JSON Lines', async () => {
+    const bodies = ['local floor = math.floor', 'for _ in pairs({}) do end', 'local call = redis.call'];
+    for (const [at, body] of [...bodies, "redis.log(redis.LOG_DEBUG, ('a'):upper())"].entries()) {
+      const source = `#!lua name=l${at}\n${body} redis.register_function('f${at}', function() return math.abs(-7) end)`;
+      await run(torc, 'FUNCTION', 'LOAD', source);
+    }
+    const rdb = await place.sh('torc export libraries.rdb --databases 9', port);
+    const jsonl = await place.sh('torc export libraries.jsonl --databases 9', port);
+    for (const at of [0, 1, 2, 3]) await run(torc, 'FUNCTION', 'DELETE', `l${at}`);
+    assert.deepEqual([rdb.code, jsonl.code], [1, 0]);
+    assert.match(rdb.text, /^Left out: 3 function libraries that Redis would refuse\.$/m);
+    assert.match(rdb.err, /^the library l2 was not exported, .*:2: its body uses redis\.call while it loads$/m);
+    await using redis = await load('libraries.rdb');
+    using client = await RawClient.connect(redis.port);
+    assert.equal(await run(client, 'FCALL', 'f3', 0), 7);
+  });
+
   test('torc scan also lists the keys of all nodes', async () => {
     await run(torc, 'SELECT', 2);
     await run(torc, 'MSET', ...Array.from({ length: 100 }, (_, at) => [at, '']).flat());

@@ -27,8 +27,10 @@ export function runInline(call: Call, command: ScriptCommand): void {
     runResolved(call, resolveScript(call, command), allowance);
   } catch (error) {
     if (!(error instanceof LimitError)) throw error;
-    // A worker has a far larger stack.
-    throw error.limit === 'depth' && allowance.mayMove ? RUNS_LONG : overLimit(error.message);
+    // A worker has a far larger stack, and can tell live memory from garbage.
+    throw (error.limit === 'depth' || error.limit === 'memory') && allowance.mayMove
+      ? RUNS_LONG
+      : overLimit(error.message);
   } finally {
     allowance.charge(interpreter.work - workBefore);
   }

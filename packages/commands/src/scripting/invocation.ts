@@ -42,10 +42,17 @@ export function resolveScript(call: Call, { script, writes }: ScriptCommand): Re
   return { program, functionName, keyCount, isReadOnly };
 }
 
-export function invocationOf({ args, reply }: Call, { program, functionName, keyCount }: ResolvedScript): Invocation {
+export function invocationOf(call: Call, { program, functionName, keyCount }: ResolvedScript): Invocation {
+  const { args, reply, server } = call;
   const firstArg = FIRST_SCRIPT_KEY + keyCount;
-  const keys = textsOf(args, FIRST_SCRIPT_KEY, firstArg);
-  return { program, functionName, keys, args: textsOf(args, firstArg, args.count), protocol: reply.protocol };
+  return {
+    program,
+    functionName,
+    keys: textsOf(args, FIRST_SCRIPT_KEY, firstArg),
+    args: textsOf(args, firstArg, args.count),
+    protocol: reply.protocol,
+    randomState: Math.floor(server.random() * 2 ** 48),
+  };
 }
 
 function textsOf(args: CommandArgs, first: number, end: number): string[] {

@@ -116,7 +116,8 @@ export class ScriptCommands {
     if (!command.runsInScripts) return 'This Redis command is not allowed from script';
     const denial = call.session.account && loggedDenial(call, call.session.account, command, call.db);
     if (denial !== undefined) return `The user executing the script ${DENIALS[denial.reason]}`;
-    if (command.writes && this.#isReadOnly) return 'Write commands are not allowed from read-only scripts.';
+    const hasEffects = command.writes || command.publishes === true;
+    if (hasEffects && this.#isReadOnly) return 'Write commands are not allowed from read-only scripts.';
     if (needsAllKeys(call, command, command.readsEngine === true && call.keyspace.pendingBytes > 0)) {
       return `a script cannot run '${command.name}' here, because that command covers all keys or all nodes: run it in the client`;
     }

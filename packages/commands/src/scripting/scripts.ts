@@ -40,6 +40,7 @@ export class Scripts {
   readonly workers: ScriptWorkers | undefined;
   /** In the order in which the calls began. */
   readonly runningFunctions: Set<RunningFunction> = new Set();
+  readonly #clock: Clock;
   readonly #holds: KeyHolds;
   #interpreter: Interpreter | undefined;
 
@@ -48,11 +49,12 @@ export class Scripts {
     this.callers = new Callers(catalog);
     this.time = new ScriptTime(clock);
     this.workers = workers;
+    this.#clock = clock;
     this.#holds = holds;
   }
 
   get interpreter(): Interpreter {
-    return (this.#interpreter ??= new Interpreter());
+    return (this.#interpreter ??= new Interpreter({ readClockMs: () => this.#clock.monotonicMs() }));
   }
 
   /** Compiles a script, and adds it to the cache. */

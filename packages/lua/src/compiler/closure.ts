@@ -2,6 +2,7 @@
 import { LimitError } from '../runtime/errors.ts';
 import { Frame, type Box } from '../runtime/frame.ts';
 import type { Runtime } from '../runtime/runtime.ts';
+import { ARRAY_ENTRY_BYTES, LuaTable, TABLE_BYTES } from '../runtime/table.ts';
 import { LuaFunction, NO_VALUES, type Results, type Value } from '../runtime/values.ts';
 import type { FunctionDefinition, Variable } from '../syntax/tree.ts';
 import { TAIL_CALL, type Compiler, type Evaluate, type Execute } from './code.ts';
@@ -73,9 +74,14 @@ function bindVarargs(frame: Frame, { parameters, argTable }: Prototype, args: re
   frame.runtime.spend(args.length >>> 2);
   frame.varargs = args.length > parameters.length ? args.slice(parameters.length) : NO_VALUES;
   if (argTable === undefined) return;
-  const table = argTable.isNil ? undefined : frame.runtime.newTable([...frame.varargs]);
-  if (table !== undefined) frame.runtime.store(table, 'n', frame.varargs.length);
-  declare(frame, argTable.variable, table);
+  declare(frame, argTable.variable, argTable.isNil ? undefined : newArgTable(frame));
+}
+
+function newArgTable({ runtime, varargs }: Frame): LuaTable {
+  runtime.allocate(TABLE_BYTES + varargs.length * ARRAY_ENTRY_BYTES);
+  const table = new LuaTable([...varargs], varargs.length, 1);
+  runtime.store(table, 'n', varargs.length);
+  return table;
 }
 
 export function compilePrototype(compiler: Compiler, node: FunctionDefinition): Prototype {

@@ -29,7 +29,7 @@ export class FieldReader {
   }
 
   #search(table: LuaTable): Value {
-    const position = table.hashPosition(this.#name);
+    const position = table.entryOf(this.#name);
     if (position < 0) return undefined;
     this.#position = position;
     // V8 compares a string with itself faster than with an equal copy, so the library's copy of the name is adopted.

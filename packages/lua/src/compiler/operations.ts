@@ -9,7 +9,7 @@ import { LuaTable } from '../runtime/table.ts';
 import { isTruthy, type Value } from '../runtime/values.ts';
 import type { Binary, Concatenation, Unary } from '../syntax/tree.ts';
 import { compileList } from './calls.ts';
-import { siteOf, type Compiler, type Evaluate } from './code.ts';
+import { constantName, siteOf, type Compiler, type Evaluate } from './code.ts';
 import { compileUncountedRead } from './variables.ts';
 
 const BINARY: Readonly<Record<Binary['operator'], (left: Evaluate, right: Evaluate, site: Site) => Evaluate>> = {
@@ -84,7 +84,10 @@ const BINARY: Readonly<Record<Binary['operator'], (left: Evaluate, right: Evalua
 };
 
 export function compileBinary(compiler: Compiler, { operator, left, right, line }: Binary): Evaluate {
-  return BINARY[operator](compiler.expression(left), compiler.expression(right), siteOf(compiler, line, [left, right]));
+  // A comparison with a short constant reads the bytes of a string only if that is just as short.
+  const isShortComparison = (operator === '==' || operator === '~=') && constantName(right) !== undefined;
+  const leftOf = isShortComparison && left.kind === 'variable' ? compileUncountedRead(left) : compiler.expression(left);
+  return BINARY[operator](leftOf, compiler.expression(right), siteOf(compiler, line, [left, right]));
 }
 
 export function compileUnary(compiler: Compiler, { operator, operand, line }: Unary): Evaluate {

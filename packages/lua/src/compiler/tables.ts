@@ -2,11 +2,15 @@
 import type { Frame, Site } from '../runtime/frame.ts';
 import { assignIndex, index, storeProblem } from '../runtime/operators.ts';
 import { ARRAY_ENTRY_BYTES, LuaTable, TABLE_BYTES } from '../runtime/table.ts';
+import { reservedCount, roundUpToPowerOfTwo } from '../runtime/table-sizes.ts';
 import { listOf, type Value } from '../runtime/values.ts';
 import type { Global, Index, TableConstructor } from '../syntax/tree.ts';
 import { compileAll, compileList } from './calls.ts';
 import { constantName, siteOf, type Compiler, type Evaluate } from './code.ts';
 import { FieldReader } from './field-reader.ts';
+
+/** Lua stores the positional items of a constructor in batches, each of which overrides earlier keyed fields. */
+const ITEMS_PER_BATCH = 50;
 
 export function compileGlobal(compiler: Compiler, node: Global): Evaluate {
   const reader = new FieldReader(node.name, siteOf(compiler, node.line, []));
@@ -51,12 +55,13 @@ export function compileTable(compiler: Compiler, node: TableConstructor): Evalua
     node.fields.map(({ value }) => value),
   );
   const { length } = node.fields;
+  const arraySize = reservedArraySize(node);
   return (frame) => {
     // The listed items are counted first, because they stay in memory while a later item makes a recursive call.
     frame.runtime.allocate(TABLE_BYTES + length * ARRAY_ENTRY_BYTES);
     const items = itemsOf(frame);
     if (items.length > length) frame.runtime.allocate((items.length - length) * ARRAY_ENTRY_BYTES);
-    return new LuaTable(items);
+    return new LuaTable(items, Math.max(arraySize, items.length));
   };
 }
 
@@ -68,23 +73,38 @@ function compileTableWithKeys(compiler: Compiler, node: TableConstructor): Evalu
     valueOf: compiler.expression(value),
   }));
   const site = siteOf(compiler, node.line, []);
+  const arraySize = reservedArraySize(node);
+  const nodeCount = roundUpToPowerOfTwo(reservedCount(fields.filter(({ keyOf }) => keyOf !== undefined).length));
+  const hasItems = node.fields.some(({ key }) => key === undefined);
   return (frame) => {
-    const table = frame.runtime.newTable();
+    const { runtime } = frame;
+    runtime.allocate(TABLE_BYTES);
+    const table = new LuaTable([], arraySize, nodeCount);
     const items: Value[] = [];
-    const addItem = (item: Value): void => {
-      frame.runtime.allocate(ARRAY_ENTRY_BYTES);
-      items.push(item);
-    };
+    let storedCount = 0;
     for (const { keyOf, valueOf } of fields) {
-      if (keyOf === undefined) addItem(valueOf(frame));
-      else writeIndex(frame, site, table, keyOf(frame), valueOf(frame));
+      if (keyOf !== undefined) writeIndex(frame, site, table, keyOf(frame), valueOf(frame));
+      else if (items.push(valueOf(frame)) === ITEMS_PER_BATCH) {
+        storedCount = storeItems(frame, table, storedCount, items.splice(0));
+      }
     }
-    if (restOf !== undefined) for (const item of listOf(restOf(frame))) addItem(item);
-    // As in Lua, a positional item overrides a field with the same index.
-    for (let at = 0; at < items.length; at += 1) {
-      table.set(at + 1, undefined);
-      table.array[at] = items[at];
-    }
+    if (restOf !== undefined) for (const item of listOf(restOf(frame))) items.push(item);
+    if (hasItems) storeItems(frame, table, storedCount, items);
     return table;
   };
+}
+
+/** Stores positional items after the first `storedCount`, and returns the new count. */
+function storeItems({ runtime }: Frame, table: LuaTable, storedCount: number, items: readonly Value[]): number {
+  runtime.spend(items.length >>> 1);
+  table.reserveArray(storedCount + items.length, runtime);
+  for (let at = 0; at < items.length; at += 1) table.set(storedCount + at + 1, items[at], runtime);
+  return storedCount + items.length;
+}
+
+/** Lua reserves no room for a last item that can have several values. */
+function reservedArraySize({ fields }: TableConstructor): number {
+  const last = fields.at(-1);
+  const isOpen = last !== undefined && last.key === undefined && ['call', 'vararg'].includes(last.value.kind);
+  return reservedCount(fields.filter(({ key }) => key === undefined).length - Number(isOpen));
 }

@@ -4,9 +4,17 @@
  */
 import { Box, type Frame } from '../runtime/frame.ts';
 import { concatenate, meteredText } from '../runtime/operators.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import type { Value } from '../runtime/values.ts';
 import type { Append, Reference, Variable } from '../syntax/tree.ts';
 import { NORMAL, siteOf, type Compiler, type Evaluate, type Execute } from './code.ts';
+
+/**
+ * The memory that links a suffix to a string. Once the links outweigh the string's bytes by the second number, the
+ * string is copied, which frees them.
+ */
+const LINK_BYTES = 32;
+const MAX_SPARE_LINK_BYTES = 1024 * 1024;
 
 export function isBoxed(variable: Variable): boolean {
   return variable.isCaptured || variable.isAppendedTo;
@@ -27,10 +35,7 @@ export function compileRead(node: Reference): Evaluate {
   const boxOf = compileBox(node);
   return (frame) => {
     const box = boxOf(frame);
-    if (box.uncountedBytes > 0) {
-      frame.runtime.allocate(box.uncountedBytes);
-      box.uncountedBytes = 0;
-    }
+    if (box.suffixCount > 0) countAppended(frame.runtime, box);
     return box.value;
   };
 }
@@ -44,8 +49,8 @@ export function compileUncountedRead({ variable, upvalue }: Reference): Evaluate
 }
 
 /**
- * Compiles `x = x .. y`. Counting each intermediate string in full would exhaust the memory limit in a loop that builds
- * a string of moderate size. JavaScript only links the two parts, and copies them when the bytes are first needed. So
+ * Compiles `x = x .. y`. Counting each intermediate string in full would make a loop that builds a string take
+ * quadratic time. JavaScript only links the two parts, and copies them when the bytes are first needed. So
  * only the suffix is counted here, and the whole string is counted when another operation reads the variable.
  */
 export function compileAppend(compiler: Compiler, { target, value }: Append): Execute {
@@ -65,13 +70,19 @@ export function compileAppend(compiler: Compiler, { target, value }: Append): Ex
     if (text === undefined) {
       frame.site = site;
       // A metamethod may keep the string that was built so far.
-      if (typeof operands[0] === 'string') runtime.allocate(operands[0].length);
+      if (typeof operands[0] === 'string') operands[0] = runtime.counted(operands[0]);
       box.value = concatenate(runtime, operands);
     } else {
       runtime.checkFits(text.length);
       box.value = text;
-      box.uncountedBytes = text.length;
+      box.suffixCount += suffixes.length;
+      if (box.suffixCount * LINK_BYTES > text.length + MAX_SPARE_LINK_BYTES) countAppended(runtime, box);
     }
     return NORMAL;
   };
+}
+
+function countAppended(runtime: Runtime, box: Box): void {
+  if (typeof box.value === 'string') box.value = runtime.counted(box.value);
+  box.suffixCount = 0;
 }

@@ -115,9 +115,9 @@ function next(args: Arguments, runtime: Runtime): Results {
   const table = args.table(0);
   const key = args.values[1];
   runtime.spendOnScan(key);
-  const previous = key === undefined ? -1 : table.positionOf(key);
-  if (key !== undefined && previous < 0) throw runtime.errorWithValue("invalid key to 'next'");
-  const position = nextPosition(runtime, table, previous + 1);
+  const start = key === undefined ? 0 : table.positionAfter(key);
+  if (start < 0) throw runtime.errorWithValue("invalid key to 'next'");
+  const position = nextPosition(runtime, table, start);
   return position < 0 ? undefined : [table.keyAt(position), table.valueAt(position)];
 }
 

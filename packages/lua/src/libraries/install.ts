@@ -6,20 +6,21 @@ import { BIT_LIBRARY } from './bit.ts';
 import { cjsonLibrary } from './cjson/library.ts';
 import { CMSGPACK_LIBRARY } from './cmsgpack.ts';
 import { LOAD_FUNCTIONS } from './load.ts';
-import { mathLibrary } from './math.ts';
+import { mathLibrary, type Rand48 } from './math.ts';
 import { stringLibrary } from './string/library.ts';
 import { STRUCT_LIBRARY } from './struct.ts';
 import { TABLE_LIBRARY } from './table.ts';
 
 const COROUTINE_FUNCTIONS = ['create', 'resume', 'running', 'status', 'wrap', 'yield'];
 
-export function installLibraries(runtime: Runtime): void {
+export function installLibraries(runtime: Runtime, generator: Rand48): void {
   const { globals } = runtime;
   const string = createLibrary(runtime, stringLibrary());
   const libraries = {
     string,
     table: createLibrary(runtime, TABLE_LIBRARY),
-    math: createLibrary(runtime, mathLibrary()),
+    math: createLibrary(runtime, mathLibrary(generator)),
+    os: createLibrary(runtime, { clock: () => runtime.clockMs / 1000 }),
     cjson: createLibrary(runtime, cjsonLibrary()),
     cmsgpack: createLibrary(runtime, CMSGPACK_LIBRARY),
     bit: createLibrary(runtime, BIT_LIBRARY),

@@ -9,8 +9,7 @@ const RADIANS_PER_DEGREE = Math.PI / 180;
 const MAX_RANDOM = 2 ** 31 - 1;
 const HALF_STATE = 2 ** 24;
 
-export function mathLibrary(): Members {
-  const generator = new Rand48();
+export function mathLibrary(generator: Rand48): Members {
   const fmod: HostBody = (args) => args.number(0) % args.number(1);
   return {
     abs: (args) => Math.abs(args.number(0)),
@@ -93,15 +92,20 @@ function random(args: Arguments, runtime: Runtime, generator: Rand48): number {
 
 /**
  * POSIX's `lrand48`: the 48-bit state is multiplied by 0x5DEECE66D, and 11 is added. The state is kept in halves, so
- * that all products are exact. As in Redis 7, the sequence continues from one script to the next.
+ * that all products are exact.
  */
-class Rand48 {
+export class Rand48 {
   #high = 0x1234ab;
   #low = 0xcd330e;
 
+  /** POSIX's `srand48`. */
   seed(seed: number): void {
-    this.#high = seed >>> 8;
-    this.#low = ((seed & 0xff) << 16) | 0x330e;
+    this.setState((seed >>> 0) * 2 ** 16 + 0x330e);
+  }
+
+  setState(state: number): void {
+    this.#high = Math.floor(state / HALF_STATE);
+    this.#low = state - this.#high * HALF_STATE;
   }
 
   /** Returns the top 31 bits of the next state. */

@@ -18,7 +18,8 @@ export function checkWritable(runtime: Runtime, table: LuaTable): void {
 
 /** Returns the first position from `start` on that has a value, or -1. */
 export function nextPosition(runtime: Runtime, table: LuaTable, start: number): number {
-  for (let position = start; position < table.positionCount; position += 1) {
+  const { positionCount } = table;
+  for (let position = start; position < positionCount; position += 1) {
     runtime.spend(1);
     if (table.valueAt(position) !== undefined) return position;
   }

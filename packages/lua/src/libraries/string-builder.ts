@@ -1,8 +1,12 @@
 /** Builds a string from pieces, and counts each piece against the memory limit before it is added. */
 import type { Meter } from '../runtime/meter.ts';
 
-/** Pieces are joined in batches, because a short piece takes far more memory alone than as part of a string. */
+/**
+ * Pieces are joined in batches, because a short piece takes far more memory alone than as part of a string. A batch is
+ * also limited in bytes, because a measurement of the heap misses pieces that are still shared with other strings.
+ */
 const BATCH_PIECES = 512;
+const BATCH_BYTES = 64 * 1024;
 
 export class StringBuilder {
   length = 0;
@@ -19,12 +23,12 @@ export class StringBuilder {
     this.#meter.spend(1);
     this.#meter.allocate(piece.length);
     this.length += piece.length;
-    if (this.#pieces.push(piece) < BATCH_PIECES) return;
-    this.#joined += this.#pieces.join('');
+    if (this.#pieces.push(piece) < BATCH_PIECES && this.length - this.#joined.length < BATCH_BYTES) return;
+    this.#joined = this.finish();
     this.#pieces = [];
   }
 
   finish(): string {
-    return this.#joined + this.#pieces.join('');
+    return this.#joined + this.#meter.materialize(this.#pieces.join(''));
   }
 }

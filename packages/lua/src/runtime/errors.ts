@@ -21,7 +21,7 @@ export class LuaError extends Error {
   }
 }
 
-export type LimitName = 'steps' | 'memory' | 'depth' | 'source';
+export type LimitName = 'steps' | 'memory' | 'depth' | 'source' | 'result';
 
 /** A script exceeded one of its limits. It cannot catch this error. */
 export class LimitError extends Error {

@@ -15,8 +15,8 @@ export interface Site extends Position {
 /** Holds a local variable that closures share. */
 export class Box {
   value: Value;
-  /** The length of a string that was built by appending, until the string is counted as allocated. */
-  uncountedBytes = 0;
+  /** The number of suffixes that have been appended to a string since it was last counted as a whole. */
+  suffixCount = 0;
 
   constructor(value: Value) {
     this.value = value;

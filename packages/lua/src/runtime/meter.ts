@@ -4,9 +4,10 @@
  * 1. Work that a script can make arbitrarily long spends steps in proportion. A step is roughly 10 to 100 ns.
  * 2. Memory is counted before it is allocated, unless its size is bounded by memory that is counted already.
  * 3. The memory count includes garbage, because JavaScript does not report what its collector frees. If the host can
- *    measure the heap, the count is corrected whenever it reaches the limit.
- * 4. That correction never goes below the sum of the large allocations. JavaScript builds a long string only when its
- *    bytes are first read, so a measurement can miss it.
+ *    measure the heap, the count is replaced by a measurement whenever it reaches the limit.
+ * 4. While the heap is measured, every new string is a flat copy (`materialize`). V8 otherwise represents a
+ *    concatenation by links to its parts, which a measurement would miss although the string can expand at any time,
+ *    and a substring by a link to its parent, which a measurement would count although the script has dropped it.
  */
 import { isPlainInteger } from '../numbers/format.ts';
 import { LimitError } from './errors.ts';
@@ -22,6 +23,8 @@ export interface Budget {
    * nothing but the script's data.
    */
   readonly measureHeap?: () => number;
+  /** A monotonic clock for `os.clock`. Default: an estimate from the steps, which is deterministic. */
+  readonly readClockMs?: () => number;
   /** The limit on `Frame.depth`. The default suits a stack of 1 MB, and allows about 400 calls of a simple function. */
   readonly maxDepth?: number;
   /** Called every `checkpointSteps`. It may throw to end the run, and must not use the machine. */
@@ -33,16 +36,20 @@ export interface Budget {
 const DEFAULT_MAX_MEMORY_BYTES = 64 * 1024 * 1024;
 const DEFAULT_CHECKPOINT_STEPS = 10_000;
 const STRING_HEADER_BYTES = 24;
-const LARGE_BYTES = 64 * 1024;
-/** A run goes on only if a measurement leaves this share of the limit free, so that measurements stay rare. */
-const MIN_FREE_SHARE = 1 / 8;
+/** V8 never represents a shorter string by links. */
+const MIN_LINKED_LENGTH = 13;
+/** A run may allocate this share of the limit between two measurements, so that they stay rare near the limit. */
+const MEASUREMENT_SHARE = 1 / 8;
+const STEPS_PER_MS = 20_000;
 const FORMAT_STEPS = 30;
 
 export class Meter {
   #budget: Budget = {};
   #maxMemoryBytes = DEFAULT_MAX_MEMORY_BYTES;
   #allocatedBytes = 0;
-  #largeBytes = 0;
+  /** The count beyond which the heap is measured, or the run ends. */
+  #thresholdBytes = DEFAULT_MAX_MEMORY_BYTES;
+  #isMeasured = false;
   /** The value of `steps` at which the next checkpoint is due. */
   #checkpointAt = 0;
   #stepsToCheckpoint = 0;
@@ -55,11 +62,16 @@ export class Meter {
     return this.#allocatedBytes;
   }
 
+  get clockMs(): number {
+    return this.#budget.readClockMs?.() ?? this.steps / STEPS_PER_MS;
+  }
+
   start(budget: Budget): void {
     this.#budget = budget;
     this.#maxMemoryBytes = budget.maxMemoryBytes ?? DEFAULT_MAX_MEMORY_BYTES;
     this.#allocatedBytes = 0;
-    this.#largeBytes = 0;
+    this.#thresholdBytes = this.#maxMemoryBytes;
+    this.#isMeasured = budget.measureHeap !== undefined;
     this.#scheduleCheckpoint(0);
   }
 
@@ -82,7 +94,6 @@ export class Meter {
   allocate(bytes: number): void {
     this.checkFits(bytes);
     this.#allocatedBytes += bytes;
-    if (bytes > LARGE_BYTES) this.#largeBytes += bytes;
     this.spend(bytes >>> 5);
   }
 
@@ -90,23 +101,31 @@ export class Meter {
     this.allocate(STRING_HEADER_BYTES + length);
   }
 
-  /** Counts a string that was just created, and returns it. */
+  /** Counts a string that was just created, and returns the string to keep in its place. */
   counted(text: string): string {
     this.allocateString(text.length);
-    return text;
+    return this.materialize(text);
+  }
+
+  /** Returns a string whose size on the heap is its length, if the heap is measured. It must have been counted. */
+  materialize(text: string): string {
+    // `join` always writes its result into new memory.
+    return this.#isMeasured && text.length >= MIN_LINKED_LENGTH ? [text.slice(0, 1), text.slice(1)].join('') : text;
   }
 
   /** Throws if an allocation of this size would exceed the limit. */
   checkFits(bytes: number): void {
-    if (this.#allocatedBytes + bytes > this.#maxMemoryBytes) this.#makeRoom(bytes);
+    if (this.#allocatedBytes + bytes > this.#thresholdBytes) this.#makeRoom(bytes);
   }
 
   #makeRoom(bytes: number): void {
     const maxBytes = this.#maxMemoryBytes;
-    const liveBytes = this.#budget.measureHeap?.() ?? this.#allocatedBytes;
-    this.#allocatedBytes = Math.max(liveBytes, this.#largeBytes);
-    if (this.#allocatedBytes + Math.max(bytes, maxBytes * MIN_FREE_SHARE) <= maxBytes) return;
-    throw new LimitError('memory', `the script needs more than ${maxBytes} bytes of memory`);
+    if (bytes <= maxBytes) this.#allocatedBytes = this.#budget.measureHeap?.() ?? this.#allocatedBytes;
+    const neededBytes = this.#allocatedBytes + bytes;
+    if (neededBytes > maxBytes) {
+      throw new LimitError('memory', `the script needs more than ${maxBytes} bytes of memory`);
+    }
+    this.#thresholdBytes = Math.max(maxBytes, neededBytes + maxBytes * MEASUREMENT_SHARE);
   }
 
   #checkpoint(): void {

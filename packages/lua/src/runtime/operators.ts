@@ -126,15 +126,17 @@ export function power(base: number, exponent: number): number {
 /** Evaluates `a .. b .. c`, which associates to the right. */
 export function concatenate(runtime: Runtime, operands: readonly Value[]): Value {
   let right = operands[operands.length - 1];
-  let uncounted = false;
+  let isNewString = false;
   for (let at = operands.length - 2; at >= 0; at -= 1) {
     const left = operands[at];
     const a = meteredText(runtime, left);
     const b = meteredText(runtime, right);
     if (a !== undefined && b !== undefined) {
-      runtime.allocateString(a.length + (uncounted ? 0 : b.length));
+      // A measurement would miss the part that is already joined, so the whole must fit.
+      runtime.checkFits(a.length + b.length);
+      runtime.allocateString(a.length + (isNewString ? 0 : b.length));
       right = a + b;
-      uncounted = true;
+      isNewString = true;
       continue;
     }
     const handler = runtime.metamethod(left, '__concat') ?? runtime.metamethod(right, '__concat');
@@ -142,10 +144,10 @@ export function concatenate(runtime: Runtime, operands: readonly Value[]): Value
       const culprit = a === undefined ? at : at + 1;
       throw runtime.typeError('concatenate', culprit === at ? left : right, operandName(runtime, culprit));
     }
-    right = callHandler(runtime, handler, left, right);
-    uncounted = false;
+    right = callHandler(runtime, handler, left, isNewString ? runtime.materialize(right as string) : right);
+    isNewString = false;
   }
-  return right;
+  return isNewString ? runtime.materialize(right as string) : right;
 }
 
 /** Compares two tables that are not the same table. */

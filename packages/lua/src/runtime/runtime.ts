@@ -102,8 +102,7 @@ export class Runtime extends Meter {
   /** Stores a value without metamethods, and counts the memory. The table must be writable and the key valid. */
   store(table: LuaTable, key: Value, value: Value): void {
     this.spendOnScan(key);
-    const grownBytes = table.set(key, value);
-    if (grownBytes > 0) this.allocate(grownBytes);
+    table.set(key, value, this);
   }
 
   /** Returns an error whose message starts with the position of the innermost frame, if that is Lua code. */

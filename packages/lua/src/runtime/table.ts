@@ -1,13 +1,19 @@
 /**
- * A Lua table: an array part for the keys 1 to n, and a hash part for all other keys. The methods here are raw: they
- * ignore the metatable and the read-only flag.
+ * A Lua table: an array part for the keys 1 to `arraySize`, and a hash part for all other keys. The methods here are
+ * raw: they ignore the metatable and the read-only flag.
  *
- * 1. The hash part is two parallel arrays in insertion order. A `Map` indexes them once they are too long to scan. Keys
- *    never become JavaScript property names, so `__proto__` is a key like any other.
- * 2. Removing a key only sets its value to `nil`. Positions change only when a key is added, so a traversal may remove
+ * 1. Both parts have the sizes that they would have in Lua 5.1, and a traversal has Lua's order. Scripts depend on it,
+ *    for example when they encode a table to look for a member that they have stored.
+ * 2. The hash part is two parallel arrays. A `Map` indexes them once they are too long to scan. Keys never become
+ *    JavaScript property names, so `__proto__` is a key like any other.
+ * 3. The order of the hash part is a `HashLayout`. Most tables are never traversed, so it is computed only on demand,
+ *    by replaying the insertions. Any change that a replay could not reproduce computes it first.
+ * 4. Removing a key only sets its value to `nil`. Positions change only when a key is added, so a traversal may remove
  *    keys, as Lua allows.
- * 3. If a key is within the array part, the hash part has no value for it.
  */
+import { HashLayout, hashOf, NO_ENTRY } from './hash-layout.ts';
+import type { Meter } from './meter.ts';
+import { KeyCensus, roundUpToPowerOfTwo } from './table-sizes.ts';
 import type { Value } from './values.ts';
 
 /** Estimated heap sizes, for the memory limit. */
@@ -16,64 +22,72 @@ export const ARRAY_ENTRY_BYTES = 16;
 const HASH_ENTRY_BYTES = 64;
 
 const MAX_SCANNED_KEYS = 8;
+const HAS_HOLES = -1;
 /** Shared by all tables without a hash part, and never modified. */
 const EMPTY: Value[] = [];
 
 export class LuaTable {
-  /** The values of the keys 1 to n. Any of them may be `nil`. */
+  /** The start of the array part, whose other values are `nil`. Any of these may be `nil` too. */
   readonly array: Value[];
   keys: Value[] = EMPTY;
   values: Value[] = EMPTY;
   metatable: LuaTable | undefined = undefined;
   /** Whether scripts are forbidden to modify the table. */
   isReadOnly = false;
-  #positions: Map<Value, number> | undefined = undefined;
-  #removedCount = 0;
+  #arraySize: number;
+  /** n if the array part is known to have values for exactly the keys 1 to n, and otherwise `HAS_HOLES`. */
+  #sequenceLength: number;
+  /** The number of keys that the hash part has room for. Without a layout, it is the number before the replay. */
+  #nodeCount: number;
+  #layout: HashLayout | undefined = undefined;
+  #entries: Map<Value, number> | undefined = undefined;
 
-  /** The table takes ownership of `array`. */
-  constructor(array: Value[] = []) {
+  /** The table takes ownership of `array`. By default it has the sizes that appending these values would give it. */
+  constructor(array: Value[] = [], arraySize: number = roundUpToPowerOfTwo(array.length), nodeCount = 0) {
     this.array = array;
+    this.#arraySize = arraySize;
+    this.#sequenceLength = sequenceLengthOf(array);
+    this.#nodeCount = nodeCount;
   }
 
   get(key: Value): Value {
-    if (typeof key === 'number' && this.#isInArray(key)) return this.array[key - 1];
-    const position = this.hashPosition(key);
-    return position < 0 ? undefined : this.values[position];
+    if (typeof key === 'number' && this.#isInArray(key)) {
+      return key <= this.array.length ? this.array[key - 1] : undefined;
+    }
+    const entry = this.entryOf(key);
+    return entry < 0 ? undefined : this.values[entry];
   }
 
-  /** Stores a value under a key, which must not be `nil` or NaN. Returns the number of bytes that the table grew by. */
-  set(key: Value, value: Value): number {
-    const array = this.array;
-    if (typeof key === 'number' && this.#isInArray(key)) {
-      array[key - 1] = value;
-      return 0;
-    }
-    const position = this.hashPosition(key);
-    if (position >= 0) {
-      this.#replace(position, value);
-      return 0;
-    }
-    if (value === undefined) return 0;
-    if (key === array.length + 1 && (key === 1 || array[array.length - 1] !== undefined)) {
-      array.push(value);
-      if (this.keys.length > 0) this.#moveSuccessorsToArray();
-      return ARRAY_ENTRY_BYTES;
-    }
-    this.#add(key, value);
-    return HASH_ENTRY_BYTES;
+  /** Stores a value under a key, which must not be `nil` or NaN. As in Lua, even storing `nil` adds the key. */
+  set(key: Value, value: Value, meter?: Meter): void {
+    if (typeof key === 'number' && this.#isInArray(key)) return this.#setInArray(key, value, meter);
+    const entry = this.entryOf(key);
+    if (entry < 0) return this.#insert(key, value, meter);
+    if (value === undefined) this.#laidOut();
+    this.values[entry] = value;
+  }
+
+  /** Makes the array part at least this large, as a constructor does for the results of a call. */
+  reserveArray(size: number, meter: Meter): void {
+    if (size <= this.#arraySize) return;
+    if (this.keys.length === 0) this.#arraySize = size;
+    else this.#resize(size, this.#laidOut().entries.length, meter);
   }
 
   /**
    * Returns the result of `#`: an index whose value is not `nil` while the next one is. A table with holes has several
-   * such indexes. The binary search picks the same one as Lua's if a constructor such as `{1, nil, 3}` built the table.
+   * such indexes, of which the binary search picks the same one as Lua's.
    */
   length(): number {
-    let present = this.array.length;
+    let present = this.#arraySize;
     let absent = present + 1;
-    if (present > 0 && this.array[present - 1] === undefined) {
+    if (this.#sequenceLength !== HAS_HOLES && (this.#sequenceLength < present || this.keys.length === 0)) {
+      return this.#sequenceLength;
+    }
+    if (present > 0 && this.get(present) === undefined) {
       absent = present;
       present = 0;
-    } else if (this.keys.length > 0) {
+    } else {
       for (; absent < 2 ** 52 && this.get(absent) !== undefined; absent *= 2) present = absent;
     }
     while (absent - present > 1) {
@@ -86,73 +100,174 @@ export class LuaTable {
 
   /** The number of positions that a traversal visits. A position whose value is `nil` must be skipped. */
   get positionCount(): number {
-    return this.array.length + this.keys.length;
+    return this.array.length + (this.keys.length === 0 ? 0 : this.#laidOut().entries.length);
   }
 
+  /** The position must have a value. */
   keyAt(position: number): Value {
-    return position < this.array.length ? position + 1 : this.keys[position - this.array.length];
+    return position < this.array.length ? position + 1 : this.keys[this.#entryAt(position)];
   }
 
   valueAt(position: number): Value {
-    return position < this.array.length ? this.array[position] : this.values[position - this.array.length];
+    if (position < this.array.length) return this.array[position];
+    const entry = this.#entryAt(position);
+    return entry === NO_ENTRY ? undefined : this.values[entry];
   }
 
-  /** Returns the position of a key in a traversal, or -1. */
-  positionOf(key: Value): number {
-    if (typeof key === 'number' && this.#isInArray(key)) return key - 1;
-    const position = this.hashPosition(key);
-    return position < 0 ? -1 : this.array.length + position;
+  /** Returns the position at which a traversal continues after a key, or -1 if the table does not know the key. */
+  positionAfter(key: Value): number {
+    if (typeof key === 'number' && this.#isInArray(key)) return Math.min(key, this.array.length);
+    const entry = this.entryOf(key);
+    return entry < 0 ? -1 : this.array.length + (this.#laidOut().nodes[entry] as number) + 1;
   }
 
   /** Returns the index of a key in `keys`, or -1. */
-  hashPosition(key: Value): number {
-    if (this.#positions !== undefined) return this.#positions.get(key) ?? -1;
+  entryOf(key: Value): number {
+    if (this.#entries !== undefined) return this.#entries.get(key) ?? -1;
     const keys = this.keys;
-    for (let position = 0; position < keys.length; position += 1) if (keys[position] === key) return position;
+    for (let entry = 0; entry < keys.length; entry += 1) if (keys[entry] === key) return entry;
     return -1;
   }
 
+  #entryAt(position: number): number {
+    return this.#laidOut().entries[position - this.array.length] as number;
+  }
+
   #isInArray(key: number): boolean {
-    return (key | 0) === key && key > 0 && key <= this.array.length;
+    return (key | 0) === key && key > 0 && key <= this.#arraySize;
   }
 
-  #replace(position: number, value: Value): void {
-    if (this.values[position] === undefined) this.#removedCount -= 1;
-    if (value === undefined) this.#removedCount += 1;
-    this.values[position] = value;
+  #setInArray(key: number, value: Value, meter: Meter | undefined): void {
+    const array = this.array;
+    const length = this.#sequenceLength;
+    if (value === undefined) {
+      if (key <= length) this.#sequenceLength = key === length ? length - 1 : HAS_HOLES;
+    } else if (key > length && length !== HAS_HOLES) this.#sequenceLength = key === length + 1 ? key : HAS_HOLES;
+    if (key <= array.length) array[key - 1] = value;
+    else if (value !== undefined) {
+      meter?.allocate((key - array.length) * ARRAY_ENTRY_BYTES);
+      while (array.length < key - 1) array.push(undefined);
+      array.push(value);
+    }
   }
 
-  #add(key: Value, value: Value): void {
+  #insert(key: Value, value: Value, meter: Meter | undefined): void {
+    const { keys } = this;
+    if (this.#layout === undefined && typeof key !== 'number' && value !== undefined) {
+      // A replay can grow the hash part, but cannot know what that would have done to the array part.
+      if (this.#arraySize === 0 || keys.length < this.#nodeCount) return this.#addEntry(key, value, meter);
+    }
+    const isFullSequence = this.#sequenceLength === this.#arraySize && this.#nodeCount === 0 && keys.length === 0;
+    if (isFullSequence && key === this.#arraySize + 1) {
+      this.#arraySize = roundUpToPowerOfTwo(key);
+      return this.#setInArray(key, value, meter);
+    }
+    const layout = this.#laidOut();
+    const hash = hashOf(key, keys.length);
+    const occupant = layout.occupant(key, hash);
+    if (occupant !== NO_ENTRY && this.values[occupant] === undefined) {
+      this.#entries?.delete(keys[occupant]);
+      this.#putEntry(occupant, key, value);
+      layout.replace(occupant, hash);
+    } else if (keys.length < this.#nodeCount) {
+      this.#addEntry(key, value, meter);
+      layout.add(hash);
+    } else {
+      this.#rehash(key, meter);
+      this.set(key, value, meter);
+    }
+  }
+
+  /** Resizes both parts for the keys that have a value, and one more. */
+  #rehash(newKey: Value, meter: Meter | undefined): void {
+    const { array, keys, values } = this;
+    const census = new KeyCensus();
+    census.add(newKey);
+    if (this.#sequenceLength === HAS_HOLES) {
+      meter?.spend(array.length >>> 1);
+      for (let at = 0; at < array.length; at += 1) if (array[at] !== undefined) census.add(at + 1);
+    } else census.addSequence(this.#sequenceLength);
+    for (let entry = 0; entry < keys.length; entry += 1) if (values[entry] !== undefined) census.add(keys[entry]);
+    const { arraySize, nodeCount } = census.sizes();
+    this.#resize(arraySize, nodeCount, meter);
+  }
+
+  #resize(arraySize: number, nodeCount: number, meter: Meter | undefined): void {
+    const layout = this.#laidOut();
+    const { array, keys, values } = this;
+    meter?.spend(keys.length + (nodeCount >>> 1));
+    this.#arraySize = arraySize;
+    for (let entry = keys.length - 1; entry >= 0; entry -= 1) {
+      const key = keys[entry];
+      if (typeof key === 'number' && this.#isInArray(key)) this.#setInArray(key, values[entry], meter);
+      else if (values[entry] !== undefined) continue;
+      this.#removeEntry(entry);
+      layout.remove(entry);
+    }
+    for (let at = arraySize; at < array.length; at += 1) {
+      if (array[at] === undefined) continue;
+      this.#addEntry(at + 1, array[at], meter);
+      layout.addUnplaced(hashOf(at + 1, 0));
+    }
+    if (array.length > arraySize) array.length = arraySize;
+    if (this.#sequenceLength === HAS_HOLES) this.#sequenceLength = sequenceLengthOf(array);
+    this.#nodeCount = nodeCount;
+    layout.resize(nodeCount);
+  }
+
+  #laidOut(): HashLayout {
+    return this.#layout ?? this.#replay();
+  }
+
+  /** Takes time in proportion to the insertions, which have spent steps already. */
+  #replay(): HashLayout {
+    if (this.keys === EMPTY) [this.keys, this.values] = [[], []];
+    const { keys } = this;
+    const layout = new HashLayout(keys, this.#nodeCount);
+    for (let entry = 0; entry < keys.length; entry += 1) {
+      if (entry === layout.entries.length) layout.resize(roundUpToPowerOfTwo(entry + 1));
+      layout.add(hashOf(keys[entry], entry));
+    }
+    this.#nodeCount = layout.entries.length;
+    this.#layout = layout;
+    return layout;
+  }
+
+  #addEntry(key: Value, value: Value, meter: Meter | undefined): void {
+    meter?.allocate(HASH_ENTRY_BYTES);
     if (this.keys === EMPTY) {
       this.keys = [key];
       this.values = [value];
       return;
     }
-    if (this.#removedCount * 2 > this.keys.length) this.#dropRemovedKeys();
-    this.#positions?.set(key, this.keys.length);
-    this.keys.push(key);
+    const { keys } = this;
+    this.#entries?.set(key, keys.length);
+    keys.push(key);
     this.values.push(value);
-    if (this.#positions === undefined && this.keys.length > MAX_SCANNED_KEYS) {
-      this.#positions = new Map();
-      for (let position = 0; position < this.keys.length; position += 1) {
-        this.#positions.set(this.keys[position], position);
-      }
+    if (this.#entries === undefined && keys.length > MAX_SCANNED_KEYS) {
+      this.#entries = new Map();
+      for (let entry = 0; entry < keys.length; entry += 1) this.#entries.set(keys[entry], entry);
     }
   }
 
-  #dropRemovedKeys(): void {
-    this.keys = this.keys.filter((_, position) => this.values[position] !== undefined);
-    this.values = this.values.filter((value) => value !== undefined);
-    this.#positions = undefined;
-    this.#removedCount = 0;
+  #putEntry(entry: number, key: Value, value: Value): void {
+    this.keys[entry] = key;
+    this.values[entry] = value;
+    this.#entries?.set(key, entry);
   }
 
-  #moveSuccessorsToArray(): void {
-    for (;;) {
-      const position = this.hashPosition(this.array.length + 1);
-      if (position < 0 || this.values[position] === undefined) return;
-      this.array.push(this.values[position]);
-      this.#replace(position, undefined);
-    }
+  /** The last entry takes the place of the removed one. */
+  #removeEntry(entry: number): void {
+    this.#entries?.delete(this.keys[entry]);
+    const key = this.keys.pop();
+    const value = this.values.pop();
+    if (entry < this.keys.length) this.#putEntry(entry, key, value);
   }
+}
+
+function sequenceLengthOf(array: readonly Value[]): number {
+  let length = 0;
+  while (length < array.length && array[length] !== undefined) length += 1;
+  for (let at = length + 1; at < array.length; at += 1) if (array[at] !== undefined) return HAS_HOLES;
+  return length;
 }

@@ -28,7 +28,7 @@ it('a table has the entries of a map, visits each once, and has a border as its 
       const key = table.keyAt(position);
       assert.ok(model.delete(key));
       table.set(key, undefined);
-      assert.equal(table.positionOf(key), position);
+      assert.equal(table.positionAfter(key), position + 1);
     }
     assert.equal(model.size, 0);
   });

@@ -12,7 +12,7 @@ lowerThreadPriority();
 const port = parentPort;
 assert(port !== null, 'this module runs in a worker');
 const { maxDepth, replies, signal } = workerData as ThreadSettings;
-const interpreter = new Interpreter({ maxDepth, measureHeap: heapGauge() });
+const interpreter = new Interpreter({ maxDepth, measureHeap: heapGauge(), readClockMs: () => performance.now() });
 
 const host: ScriptHost = {
   serve(request): Uint8Array {

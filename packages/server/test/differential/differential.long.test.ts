@@ -21,6 +21,7 @@ import { DIFFERENCES } from './scripts/differences.ts';
 import { LUA_COMMANDS } from './scripts/lua-commands.ts';
 import { KEYSPACE_EVENTS, PUBSUB } from './scripts/pubsub.ts';
 import { SCANS } from './scripts/scans.ts';
+import { SCRIPT_FLAGS } from './scripts/script-flags.ts';
 import { SERVER } from './scripts/server.ts';
 import { TABLE } from './scripts/table.ts';
 import { TOOLS } from './scripts/tools.ts';
@@ -66,6 +67,7 @@ const SCRIPTS = [
   PUBSUB,
   KEYSPACE_EVENTS,
   LUA_COMMANDS,
+  SCRIPT_FLAGS,
   DIFFERENCES,
 ];
 
@@ -93,8 +95,8 @@ describe('Torc and redis-server answer alike', { skip }, () => {
 
   for (const protocol of [2, 3] as const) {
     for (const script of SCRIPTS) {
-      // The events of a command do not depend on the protocol version.
-      if (script === KEYSPACE_EVENTS && protocol === 3) continue;
+      // Neither events nor the effects of flags depend on the protocol version.
+      if ((script === KEYSPACE_EVENTS || script === SCRIPT_FLAGS) && protocol === 3) continue;
       test(`RESP${protocol}, ${script.name}`, async () => {
         await script.run({ torcPort: torc.port, redisPort: redis.port, protocol, coverage });
       });

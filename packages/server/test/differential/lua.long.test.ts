@@ -14,6 +14,7 @@ import { torcOnly } from '@torc/testkit/processes/launch';
 import { EDGE_CASES, UNCAUGHT_ERRORS } from './lua/edge-cases.ts';
 import { LIBRARY_CALLS } from './lua/library-calls.ts';
 import { ProgramGenerator } from './lua/programs.ts';
+import { tableHistory } from './lua/table-histories.ts';
 import { Seeded } from './random.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 
@@ -109,6 +110,15 @@ describe('the Lua interpreter and redis-server agree', { skip: torcOnly || redis
     assert.ok(
       outcomes.filter((outcome) => outcome.endsWith('} true')).length > caseCount / 2,
       'most programs must run to their end',
+    );
+  });
+
+  test('on the order of keys and the length of tables with holes', async () => {
+    const random = new Seeded(seed);
+    const outcomes = await compare(Array.from({ length: caseCount }, () => tableHistory(random)));
+    assert.deepEqual(
+      outcomes.filter((outcome) => !outcome.startsWith('true')),
+      [],
     );
   });
 

@@ -75,6 +75,12 @@ test('a script may recurse deeply, and create more garbage than the memory limit
   assert.deepEqual([await ask(node, 'EVAL', recursion, '0'), await ask(node, 'GET', 'n')], ['15000', '1']);
   const garbage = "local s for i = 1, 2e5 do s = ('x'):rep(1000) .. i end return #s";
   assert.equal(await ask(node, 'EVAL', garbage, '0'), '1006');
+  // The second string reaches the limit on the main thread, before the script has run long.
+  assert.equal(await ask(node, 'EVAL', "string.rep('x', 2^22) return #string.rep('x', 61 * 2^20)", '0'), '63963136');
+  const wait = 'local began = os.clock() while os.clock() - began < 0.2 do end return 1';
+  const beganMs = performance.now();
+  assert.equal(await ask(node, 'EVAL', wait, '0'), '1');
+  assert.ok(performance.now() - beganMs >= 200);
 });
 
 test('libraries are durable, need a majority, and reach a node that was down', options, async () => {

@@ -47,6 +47,19 @@ for (const always of [[], ['script-runs-long']]) {
       assert.equal(exists, '1');
     });
 
+    test('each run gets other random numbers, unless it sets a seed itself', async () => {
+      const draw = evalOf('return math.random(1e9)');
+      const seeded = evalOf('math.randomseed(0) return math.random(1e6)');
+      const replies = await ask(await RespWorld.open(options), draw, seeded, draw, seeded, draw);
+      assert.deepEqual([replies[1], replies[3]], ['170829', '170829']);
+      assert.equal(new Set(replies).size, 4);
+    });
+
+    test('a read-only script may not publish', async () => {
+      const publish = evalOf("return redis.call('PUBLISH', 'c', 'm')").replace('EVAL', 'EVAL_RO');
+      assert.match((await ask(await RespWorld.open(options), publish)).join(), /not allowed from read-only scripts/);
+    });
+
     test('a script may change its arguments', async () => {
       const script = evalOf("local key = table.remove(KEYS) redis.call('SET', key, 1) return key", 'a', 'b');
       assert.deepEqual(await ask(await RespWorld.open(options), script, 'EXISTS b'), ['b', '1']);
@@ -172,7 +185,6 @@ test('a library with a very long name is refused', async () => {
 
 test('a library that no longer registers a function does not run as a script', async () => {
   const world = await RespWorld.open();
-  await ask(world, evalOf('math.randomseed(0)'));
   const body = `if math.random(1e6) == 170829 then redis.register_function('f', type)
     else pcall(redis.call, 'SET', 'k', 'v') end`;
   assert.equal(await loadLibrary(world, body), 'lib');

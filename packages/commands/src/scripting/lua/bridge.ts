@@ -19,6 +19,8 @@ export interface Invocation {
   readonly args: string[];
   /** The client's protocol, in which the script's result is encoded. */
   readonly protocol: RespProtocol;
+  /** The state from which `math.random` starts: an integer below 2^48. */
+  readonly randomState: number;
 }
 
 /** A command that a script wants to `run`, or for which it wants to `check` the caller's permissions. */

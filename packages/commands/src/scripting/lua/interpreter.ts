@@ -23,11 +23,14 @@ import { libraryName, ProgramError, scriptFlags, withoutShebang } from './sheban
  */
 export const MAX_SOURCE_BYTES: number = 256 * 1024;
 const COMPILE_BUDGET: Budget = { maxMemoryBytes: 8 * 1024 * 1024 };
-const LIBRARY_BUDGET: Budget = { maxSteps: 1_000_000, maxMemoryBytes: 4 * 1024 * 1024 };
+export const LIBRARY_BUDGET: Budget = { maxSteps: 1_000_000, maxMemoryBytes: 4 * 1024 * 1024 };
 
 /** The estimated memory of all compiled programs. Beyond it, the oldest are dropped, and compiled again when needed. */
 const MAX_COMPILED_BYTES = 64 * 1024 * 1024;
 const ENTRY_BYTES = 2048;
+
+/** The state that `math.randomseed(0)` sets. */
+const LOAD_RANDOM_STATE = 0x330e;
 
 /** The approximate cost of compiling. */
 const STEPS_PER_SOURCE_BYTE = 5;
@@ -52,9 +55,13 @@ export class Interpreter {
   #registered: Map<string, Registration> | undefined;
   readonly #budget: Budget;
 
-  /** A thread that runs nothing but scripts can allow them more, through `limits`. */
-  constructor(limits: Pick<Budget, 'maxDepth' | 'measureHeap'> = {}) {
-    this.#budget = { ...limits, onCheckpoint: () => this.#state.host?.checkpoint(this.#machine.runtime.steps) };
+  /** A thread that runs nothing but scripts can allow them more, through `maxDepth` and `measureHeap`. */
+  constructor({ measureHeap, ...rest }: Pick<Budget, 'maxDepth' | 'measureHeap' | 'readClockMs'> = {}) {
+    this.#budget = {
+      ...rest,
+      ...(measureHeap && { measureHeap: () => this.#withoutCache(measureHeap) }),
+      onCheckpoint: () => this.#state.host?.checkpoint(this.#machine.runtime.steps),
+    };
     const library = this.#machine.defineLibrary('redis', {
       ...redisLibrary(this.#state),
       register_function: (args, runtime) => {
@@ -109,6 +116,13 @@ export class Interpreter {
     }
   }
 
+  /** Measures the heap without the programs of earlier runs, which must not count against the running script. */
+  #withoutCache(measureHeap: () => number): number {
+    this.#compiled.clear();
+    this.#compiledBytes = 0;
+    return measureHeap();
+  }
+
   #resultOf(invocation: Invocation, host: ScriptHost): Value | LuaError {
     try {
       return firstOf(this.#invoke(invocation, host));
@@ -121,6 +135,7 @@ export class Interpreter {
   #invoke(invocation: Invocation, host: ScriptHost): Results {
     const { program, functionName, keys, args } = invocation;
     const { script } = this.#compile(program, functionName !== undefined);
+    this.#machine.setRandomState(invocation.randomState);
     const called = functionName === undefined ? undefined : this.#runLibrary(script).get(functionName.toLowerCase());
     // The body may depend on `math.random`, and so register other functions than it did when the library was loaded.
     if (functionName !== undefined && called === undefined) throw new LuaError('Function not found');
@@ -178,6 +193,8 @@ export class Interpreter {
     const compile = (): Script => this.#machine.compile(withoutShebang(source), 'user_function', COMPILE_BUDGET);
     const script = checked('Error compiling function', compile);
     const codeBytes = this.#machine.runtime.allocatedBytes;
+    // A library must be valid on every node that compiles it, or on none.
+    this.#machine.setRandomState(LOAD_RANDOM_STATE);
     const registered = checked('Error registering functions', () => this.#runLibrary(script));
     if (registered.size === 0) throw new ProgramError('ERR No functions registered');
     const functions = new Map([...registered].map(([key, { callback: _, ...info }]) => [key, info]));

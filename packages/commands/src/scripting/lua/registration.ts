@@ -1,4 +1,5 @@
 /** `redis.register_function`, with which the body of a function library declares its functions. */
+import { forEachEntry } from '@torc/lua/libraries/raw-access';
 import type { Arguments } from '@torc/lua/runtime/host-function';
 import { toText } from '@torc/lua/runtime/operators';
 import type { Runtime } from '@torc/lua/runtime/runtime';
@@ -46,9 +47,9 @@ function fromTable(table: Value, runtime: Runtime): Registration {
       'calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments).',
     );
   }
-  if (table.array.length > 0 || table.keys.some((key) => !FIELDS.includes(key))) {
-    throw raised(runtime, 'unknown argument given to redis.register_function');
-  }
+  forEachEntry(runtime, table, (key) => {
+    if (!FIELDS.includes(key)) throw raised(runtime, 'unknown argument given to redis.register_function');
+  });
   const name = textField(table, 'function_name', runtime);
   const description = textField(table, 'description', runtime);
   const flags = flagsOf(table.get('flags'), runtime);
@@ -73,8 +74,11 @@ function flagsOf(list: Value, runtime: Runtime): readonly string[] {
   if (!(list instanceof LuaTable)) {
     throw raised(runtime, 'flags argument to redis.register_function must be a table representing function flags');
   }
-  runtime.spend(list.array.length);
-  const given = new Set(list.array);
+  const given = new Set<Value>();
+  for (let index = 1; list.get(index) !== undefined; index += 1) {
+    runtime.spend(1);
+    given.add(list.get(index));
+  }
   const flags = SCRIPT_FLAGS.filter((flag) => given.has(flag));
   if (flags.length < given.size) throw raised(runtime, 'unknown flag given');
   return flags;

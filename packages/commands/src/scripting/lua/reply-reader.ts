@@ -67,7 +67,11 @@ export class ReplyReader {
     if (length < 0) return false;
     const values: Value[] = [];
     for (let left = length; left > 0; left -= 1) values.push(this.value());
-    return this.#runtime.newTable(values);
+    if (!values.includes(undefined)) return this.#runtime.newTable(values);
+    // The length of a table with holes depends on how it has grown, and Redis stores the items one by one.
+    const table = this.#runtime.newTable();
+    for (const [at, value] of values.entries()) this.#runtime.store(table, at + 1, value);
+    return table;
   }
 
   #entries(hasValues: boolean): LuaTable {

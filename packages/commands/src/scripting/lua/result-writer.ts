@@ -48,7 +48,7 @@ export class ResultWriter {
 
   #table(table: LuaTable, depth: number): void {
     if (depth > MAX_NESTING) {
-      throw new LimitError('depth', `the script's result has more than ${MAX_NESTING} levels of nested tables`);
+      throw new LimitError('result', `the script's result has more than ${MAX_NESTING} levels of nested tables`);
     }
     if (table.keys.length > 0 && this.#writeIfTagged(table, depth)) return;
     let length = 0;
@@ -103,7 +103,7 @@ export class ResultWriter {
 
   #spend(moreBytes: number): void {
     if (this.#reply.end + moreBytes > MAX_RESULT_BYTES) {
-      throw new LimitError('memory', `the script's result is larger than ${MAX_RESULT_BYTES} bytes`);
+      throw new LimitError('result', `the script's result is larger than ${MAX_RESULT_BYTES} bytes`);
     }
     this.#runtime.spend(STEPS_PER_VALUE + (moreBytes >>> 4));
   }

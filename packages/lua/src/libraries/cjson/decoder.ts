@@ -8,7 +8,7 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import type { LuaTable } from '../../runtime/table.ts';
 import type { Value } from '../../runtime/values.ts';
 import { StringBuilder } from '../string-builder.ts';
-import { JSON_NULL, type Settings } from './settings.ts';
+import { ARRAY_METATABLE, JSON_NULL, type Settings } from './settings.ts';
 
 /** Tokens are named as they appear in error messages. An invalid token is named by its problem. */
 const PUNCTUATION: ReadonlyMap<string, string> = new Map(
@@ -95,6 +95,7 @@ class Decoder {
 
   #array(depth: number): LuaTable {
     const table = this.#runtime.newTable();
+    if (this.#settings.marksDecodedArrays === 'on') table.metatable = ARRAY_METATABLE;
     if (this.#advance() === 'T_ARR_END') return table;
     for (let index = 1; ; index += 1) {
       this.#runtime.store(table, index, this.#value(depth + 1));

@@ -1,12 +1,12 @@
-/** Implements `cjson.encode`. Bytes above 127 are copied unchanged, and an empty table becomes an object. */
+/** Implements `cjson.encode`. Bytes above 127 are copied unchanged. An empty table is an object by default. */
 import { formatNumber } from '../../numbers/format.ts';
 import type { LuaError } from '../../runtime/errors.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { LuaTable } from '../../runtime/table.ts';
-import { typeName, type Value } from '../../runtime/values.ts';
+import { isTruthy, typeName, type Value } from '../../runtime/values.ts';
 import { arrayShape, nextPosition } from '../raw-access.ts';
 import { StringBuilder } from '../string-builder.ts';
-import { JSON_NULL, type Settings } from './settings.ts';
+import { ARRAY_MARK, JSON_NULL, type Settings } from './settings.ts';
 
 const SHORT_ESCAPES = new Map(
   Object.entries({ '"': '"', '\\': '\\', '/': '/', '\b': 'b', '\f': 'f', '\n': 'n', '\r': 'r', '\t': 't' }),
@@ -46,8 +46,9 @@ class Encoder {
         throw this.#runtime.error(`Cannot serialise, excessive nesting (${depth + 1})`);
       }
       this.#runtime.checkStack(2 * depth);
-      const length = this.#arrayLength(value);
-      if (length > 0) this.#array(value, length, depth + 1);
+      const isMarked = isTruthy(value.metatable?.get(ARRAY_MARK));
+      const length = isMarked ? this.#runtime.lengthOf(value) : this.#arrayLength(value);
+      if (isMarked || length > 0) this.#array(value, length, depth + 1);
       else this.#object(value, depth + 1);
     } else throw this.#error(value, 'type not supported');
   }
@@ -64,8 +65,9 @@ class Encoder {
   }
 
   #array(table: LuaTable, length: number, depth: number): void {
+    this.#output.add('[');
     for (let index = 1; index <= length; index += 1) {
-      this.#output.add(index === 1 ? '[' : ',');
+      if (index > 1) this.#output.add(',');
       this.value(table.get(index), depth);
     }
     this.#output.add(']');

@@ -47,6 +47,7 @@ export function cjsonLibrary(): Members {
     encode_keep_buffer: configure(toggle('keepsBuffer')),
     encode_invalid_numbers: configure(toggle('encodesInvalidNumbers', ['off', 'on', 'null'])),
     decode_invalid_numbers: configure(toggle('decodesInvalidNumbers')),
+    decode_array_with_array_mt: configure(toggle('marksDecodedArrays')),
     new: (_, runtime) => {
       runtime.allocate(MODULE_BYTES);
       const module = createLibrary(runtime, cjsonLibrary());

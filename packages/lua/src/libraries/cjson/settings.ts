@@ -1,7 +1,16 @@
 /** The settings of one `cjson` module, with Redis's defaults, and the value that stands for JSON's `null`. */
+import { LuaTable } from '../../runtime/table.ts';
 import { Userdata } from '../../runtime/values.ts';
 
 export const JSON_NULL: Userdata = new Userdata('userdata: (nil)');
+
+/** A table is encoded as an array, even if it is empty, if its metatable has this field. */
+export const ARRAY_MARK = '__is_cjson_array';
+
+/** The metatable of decoded arrays while `marksDecodedArrays` is on. */
+export const ARRAY_METATABLE: LuaTable = new LuaTable();
+ARRAY_METATABLE.set(ARRAY_MARK, true);
+ARRAY_METATABLE.isReadOnly = true;
 
 /** A setting that is switched with a boolean, or with one of these words. */
 export type Switch = 'off' | 'on' | 'null';
@@ -21,4 +30,5 @@ export class Settings {
   keepsBuffer: Switch = 'on';
   encodesInvalidNumbers: Switch = 'off';
   decodesInvalidNumbers: Switch = 'on';
+  marksDecodedArrays: Switch = 'off';
 }

@@ -67,7 +67,7 @@ function rep(args: Arguments, runtime: Runtime): string {
   const text = args.string(0);
   const count = Math.max(0, args.int32(1));
   runtime.allocateString(text.length * count);
-  return text.repeat(count);
+  return runtime.materialize(text.repeat(count));
 }
 
 function reverse(args: Arguments, runtime: Runtime): string {

@@ -57,7 +57,7 @@ setmetatable(_G, nil)
 table.insert(math, 1)
 getmetatable(_G).__index = nil
 return print
-return os
+return io
 return require
 return dofile
 return debug
