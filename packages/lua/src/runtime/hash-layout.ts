@@ -9,14 +9,13 @@
  *
  * An entry is the index of a key in `LuaTable.keys`.
  */
-import type { Value } from './values.ts';
 
 export const NO_ENTRY = -1;
 
 const numberBits = new DataView(new ArrayBuffer(8));
 
 /** Returns Lua's hash of a key. Lua hashes an object by its address, for which `serial` stands in. */
-export function hashOf(key: Value, serial: number): number {
+export function hashOf(key: unknown, serial: number): number {
   if (typeof key === 'string') {
     // Stock Lua skips bytes of a long string, but Redis hashes all of them.
     let hash = key.length;
@@ -35,20 +34,20 @@ export class HashLayout {
   entries: number[];
   /** The node of each entry. It is -1 for an entry that waits for `resize`. */
   readonly nodes: number[] = [];
-  readonly #keys: readonly Value[];
+  readonly #keys: readonly unknown[];
   readonly #hashes: number[] = [];
   /** All nodes from this one on have been used. */
   #firstUsed: number;
 
   /** `keys` is the table's own array. Its keys must then be added in order. */
-  constructor(keys: readonly Value[], nodeCount: number) {
+  constructor(keys: readonly unknown[], nodeCount: number) {
     this.#keys = keys;
     this.entries = emptyNodes(nodeCount);
     this.#firstUsed = nodeCount;
   }
 
   /** Returns the entry in the main node of a key. */
-  occupant(key: Value, hash: number): number {
+  occupant(key: unknown, hash: number): number {
     return this.entries.length === 0 ? NO_ENTRY : (this.entries[this.#mainNode(key, hash)] as number);
   }
 
@@ -108,7 +107,7 @@ export class HashLayout {
     return this.#mainNode(this.#keys[entry], this.#hashes[entry] as number);
   }
 
-  #mainNode(key: Value, hash: number): number {
+  #mainNode(key: unknown, hash: number): number {
     const mask = this.entries.length - 1;
     return typeof key === 'number' ? (hash >>> 0) % (mask | 1) : hash & mask;
   }

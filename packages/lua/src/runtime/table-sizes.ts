@@ -1,5 +1,4 @@
 /** Lua 5.1's rules for the sizes of a table's two parts. The order of a traversal and the result of `#` follow them. */
-import type { Value } from './values.ts';
 
 /** Larger integers are never keys of the array part. */
 const MAX_ARRAY_BITS = 26;
@@ -23,7 +22,7 @@ export class KeyCensus {
   readonly #countsByBits: number[] = [];
   #count = 0;
 
-  add(key: Value): void {
+  add(key: unknown): void {
     this.#count += 1;
     if (typeof key !== 'number' || (key | 0) !== key || key < 1 || key > 1 << MAX_ARRAY_BITS) return;
     this.#addIntegers(32 - Math.clz32(key - 1), 1);

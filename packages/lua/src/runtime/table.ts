@@ -12,7 +12,6 @@
  *    keys, as Lua allows.
  */
 import { HashLayout, hashOf, NO_ENTRY } from './hash-layout.ts';
-import type { Meter } from './meter.ts';
 import { KeyCensus, roundUpToPowerOfTwo } from './table-sizes.ts';
 import type { Value } from './values.ts';
 
@@ -25,6 +24,12 @@ const MAX_SCANNED_KEYS = 8;
 const HAS_HOLES = -1;
 /** Shared by all tables without a hash part, and never modified. */
 const EMPTY: Value[] = [];
+
+/** Counts the memory and the work of a change that a script makes. */
+export interface TableMeter {
+  allocate(bytes: number): void;
+  spend(steps: number): void;
+}
 
 export class LuaTable {
   /** The start of the array part, whose other values are `nil`. Any of these may be `nil` too. */
@@ -59,7 +64,7 @@ export class LuaTable {
   }
 
   /** Stores a value under a key, which must not be `nil` or NaN. As in Lua, even storing `nil` adds the key. */
-  set(key: Value, value: Value, meter?: Meter): void {
+  set(key: Value, value: Value, meter?: TableMeter): void {
     if (typeof key === 'number' && this.#isInArray(key)) return this.#setInArray(key, value, meter);
     const entry = this.entryOf(key);
     if (entry < 0) return this.#insert(key, value, meter);
@@ -68,7 +73,7 @@ export class LuaTable {
   }
 
   /** Makes the array part at least this large, as a constructor does for the results of a call. */
-  reserveArray(size: number, meter: Meter): void {
+  reserveArray(size: number, meter: TableMeter): void {
     if (size <= this.#arraySize) return;
     if (this.keys.length === 0) this.#arraySize = size;
     else this.#resize(size, this.#laidOut().entries.length, meter);
@@ -137,7 +142,7 @@ export class LuaTable {
     return (key | 0) === key && key > 0 && key <= this.#arraySize;
   }
 
-  #setInArray(key: number, value: Value, meter: Meter | undefined): void {
+  #setInArray(key: number, value: Value, meter: TableMeter | undefined): void {
     const array = this.array;
     const length = this.#sequenceLength;
     if (value === undefined) {
@@ -151,7 +156,7 @@ export class LuaTable {
     }
   }
 
-  #insert(key: Value, value: Value, meter: Meter | undefined): void {
+  #insert(key: Value, value: Value, meter: TableMeter | undefined): void {
     const { keys } = this;
     if (this.#layout === undefined && typeof key !== 'number' && value !== undefined) {
       // A replay can grow the hash part, but cannot know what that would have done to the array part.
@@ -179,7 +184,7 @@ export class LuaTable {
   }
 
   /** Resizes both parts for the keys that have a value, and one more. */
-  #rehash(newKey: Value, meter: Meter | undefined): void {
+  #rehash(newKey: Value, meter: TableMeter | undefined): void {
     const { array, keys, values } = this;
     const census = new KeyCensus();
     census.add(newKey);
@@ -192,7 +197,7 @@ export class LuaTable {
     this.#resize(arraySize, nodeCount, meter);
   }
 
-  #resize(arraySize: number, nodeCount: number, meter: Meter | undefined): void {
+  #resize(arraySize: number, nodeCount: number, meter: TableMeter | undefined): void {
     const layout = this.#laidOut();
     const { array, keys, values } = this;
     meter?.spend(keys.length + (nodeCount >>> 1));
@@ -233,7 +238,7 @@ export class LuaTable {
     return layout;
   }
 
-  #addEntry(key: Value, value: Value, meter: Meter | undefined): void {
+  #addEntry(key: Value, value: Value, meter: TableMeter | undefined): void {
     meter?.allocate(HASH_ENTRY_BYTES);
     if (this.keys === EMPTY) {
       this.keys = [key];
