@@ -13,6 +13,12 @@ export interface Allowed {
 
 export const allowed: readonly Allowed[] = [
   {
+    rule: 'file-length',
+    path: 'packages/node/src/store/record-store.ts',
+    subject: 'file',
+    reason: 'Its read and write paths share one record view and one version object, so that they allocate nothing.',
+  },
+  {
     rule: 'function-length',
     path: 'packages/commands/src/table/row.ts',
     subject: 'command',

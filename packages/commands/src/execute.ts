@@ -156,6 +156,7 @@ function run(call: Call, command: Command): void {
 }
 
 function sendEvents({ node, session, waitBatch }: Call): void {
+  node.foundExpiries.deleteAll();
   session.outbox.sendEvents(node.broker, waitBatch);
 }
 

@@ -1,4 +1,5 @@
 /** The state of one client connection. The state of a single command is in `Call`. */
+import type { ByteRange } from '@torc/base/byte-range';
 import type { Level } from '@torc/base/level';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
@@ -35,6 +36,10 @@ export class Session {
    * command.
    */
   replies: 'on' | 'off' | 'skip' | 'skipping' = 'on';
+  /** The parts of the current reply that CLIENT REPLY does not suppress: the confirmations of subscriptions. */
+  unsuppressed: ByteRange[] | undefined;
+  /** Whether the next command waits for the end of CLIENT PAUSE. */
+  isPaused = false;
   /** The messages and keyspace events of the running command. */
   readonly outbox: Outbox = new Outbox();
   /** The connection's subscriptions. Created by its first subscription. */
@@ -79,6 +84,14 @@ export class Session {
    */
   skipReply(): void {
     if (this.replies !== 'off') this.replies = this.replies === 'skip' ? 'skipping' : 'on';
+  }
+
+  /** Like `skipReply`, and removes the reply that has been written from offset `begin` on. */
+  suppressReply(begin: number): void {
+    this.skipReply();
+    this.reply.end = begin;
+    for (const part of this.unsuppressed ?? []) this.reply.range(part);
+    this.unsuppressed = undefined;
   }
 
   /** Whether the connection has subscriptions and uses RESP2, in which a client cannot tell replies from messages. */

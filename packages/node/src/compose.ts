@@ -27,6 +27,7 @@ import { Collector } from './collector/collector.ts';
 import { Waiters } from './blocking/waiters.ts';
 import { Waits } from './blocking/waits.ts';
 import { ExpirySweep } from './expiry/expiry-sweep.ts';
+import { EXPIRIES } from './pubsub/keyspace-events.ts';
 import { Expirer } from './store/expirer.ts';
 import { resetMarks } from './replication/copies/reset-marks.ts';
 import { KeyHolds } from './store/key-holds.ts';
@@ -184,7 +185,7 @@ export async function composeParts(
   const boot = Math.max(engine.state(STATE_BOOT) + 1, role.boot ?? 1);
   const { limits, buckets } = options;
   const recordStore = newRecordStore({ ports, engine, stamps, clock }, options, actor);
-  if (role.isAlone) engine.forgets(() => standaloneForgetRule(engine, clock, stamps));
+  if (role.isAlone) engine.forgets(() => standaloneForgetRule({ engine, clock, stamps, broker }));
   const holds = new KeyHolds({ clock: ports.clock, expiryClock: clock, recordStore });
   const expirer = new Expirer(engine, recordStore, broker, holds);
   const sweep = new ExpirySweep({ ports, clock, engine, pacer, expirer });
@@ -275,7 +276,13 @@ function ceilingsIn(engine: Engine, clock: ExpiryClock): CeilingStore {
  * Decides which tombstones a standalone node may purge. It has the only copy of the data, so it may purge all of them
  * up to its latest timestamp. Members of a ring must agree on that timestamp: see `horizon-keeper.ts`.
  */
-async function standaloneForgetRule(engine: Engine, clock: ExpiryClock, stamps: StampSource): Promise<ForgetRule> {
+async function standaloneForgetRule(
+  parts: Pick<NodeParts, 'engine' | 'clock' | 'stamps' | 'broker'>,
+): Promise<ForgetRule> {
+  const { engine, clock, stamps, broker } = parts;
   const wallMs = clock.wallMs();
-  return { horizon: (await saveExpiryTime(engine, wallMs)) ? stamps.last : 0, wallMs };
+  const horizon = (await saveExpiryTime(engine, wallMs)) ? stamps.last : 0;
+  // A value that a compaction drops has no keyspace event, so it is left to background expiry unless space is short.
+  const keepsExpired = (broker.eventClasses & EXPIRIES) !== 0 && !engine.isFull;
+  return { horizon, wallMs: keepsExpired ? 0 : wallMs };
 }

@@ -10,6 +10,15 @@ import { prependHeader } from './late-header.ts';
 
 export const SCAN_SYNTAX = 'key cursor:integer [MATCH pattern:pattern] [COUNT count:integer]';
 
+/**
+ * Redis returns a collection in one page while it is in a compact encoding, and programs rely on that. These are its
+ * default limits for those encodings.
+ */
+export const COMPACT = { elements: 128, hashFields: 512, integers: 512, elementBytes: 64 } as const;
+
+/** A scan that goes beyond COUNT checks after this many entries whether the collection is still compact. */
+const COMPACT_STEP = 16;
+
 /** As in Redis, the cursor is checked before the key is opened, and the options only if the key exists. */
 export class ElementScan {
   /** False after the option NOVALUES. */
@@ -32,16 +41,26 @@ export class ElementScan {
 
   /**
    * Parses the options, and replies with one page. `write` is called with the map's cursor at each matching entry, and
-   * returns the number of values that it has added to the reply.
+   * returns the number of values that it has added to the reply. The page goes on for as long as `isCompact` returns
+   * true for every entry.
    */
-  replyPage(map: Pick<FieldMap, 'scan' | 'field'>, write: () => number, acceptsNoValues = false): void {
+  replyPage(
+    map: Pick<FieldMap, 'scan' | 'field'>,
+    write: () => number,
+    isCompact: () => boolean,
+    acceptsNoValues = false,
+  ): void {
     this.#parseOptions(acceptsNoValues);
     const glob = this.#glob;
     let length = 0;
-    const next = map.scan(this.#cursor, this.#count, () => {
+    let goesOn = true as boolean;
+    const visit = (): void => {
+      goesOn &&= isCompact();
       const { bytes, start, end } = map.field();
       if (glob === undefined || glob.matches(bytes, start, end)) length += write();
-    });
+    };
+    let next = map.scan(this.#cursor, this.#count, visit);
+    while (next !== 0 && goesOn) next = map.scan(next, COMPACT_STEP, visit);
     const { reply } = this.#call;
     prependHeader(this.#call, () => {
       reply.array(2);

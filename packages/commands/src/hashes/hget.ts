@@ -4,7 +4,7 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argSpan, replySpan } from '../collection-access.ts';
-import { ElementScan, SCAN_SYNTAX } from '../elements/element-scan.ts';
+import { COMPACT, ElementScan, SCAN_SYNTAX } from '../elements/element-scan.ts';
 import { pickCountAt, replyOnePick, replyPicks, requireReplyRoom } from '../elements/random-picks.ts';
 import { sliced, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
@@ -114,7 +114,10 @@ const hscan: Row = {
       replySpan(reply, hash.map.value());
       return 2;
     };
-    scan.replyPage(hash.map, write, true);
+    const { map } = hash;
+    const isCompact = (): boolean =>
+      map.count <= COMPACT.hashFields && Math.max(map.field().length, map.value().length) <= COMPACT.elementBytes;
+    scan.replyPage(map, write, isCompact, true);
   },
 };
 

@@ -20,7 +20,7 @@ interface Asked {
 
 export const DEFAULT_COUNT = 10;
 
-/** The maximum number of records that one page examines. COUNT is only a hint, so larger values are clamped. */
+/** The maximum number of live keys that one page examines. COUNT is only a hint, so larger values are clamped. */
 export const MAX_COUNT = 10_000;
 
 /** A page ends after this many bytes of keys. */

@@ -157,8 +157,9 @@ function newScriptCall({ server, session: { id } }: Call): Call {
 }
 
 /** Whether the command takes several event-loop turns, involves other nodes, or would not see buffered writes. */
-function needsAllKeys({ ringHost }: Call, { begin, onRing, readsEngine }: Command, hasWrites: boolean): boolean {
-  return begin !== undefined || (onRing !== undefined && ringHost !== undefined) || (readsEngine === true && hasWrites);
+function needsAllKeys(call: Call, { begin, mayQueue, onRing, readsEngine }: Command, hasWrites: boolean): boolean {
+  if (begin !== undefined && mayQueue?.(call) !== true) return true;
+  return (onRing !== undefined && call.ringHost !== undefined) || (readsEngine === true && hasWrites);
 }
 
 function isNodeFailure(failure: unknown): boolean {

@@ -3,12 +3,13 @@ import type { MemberSet } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argSpan, replySpan } from '../collection-access.ts';
-import { ElementScan, SCAN_SYNTAX } from '../elements/element-scan.ts';
+import { COMPACT, ElementScan, SCAN_SYNTAX } from '../elements/element-scan.ts';
 import { pickCountAt, replyOnePick, replyPicks, requireReplyRoom } from '../elements/random-picks.ts';
 import { VisibleEntries } from '../elements/visible-entries.ts';
 import { sliced, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
+import { parseInt64 } from '../values/int64.ts';
 import { lookUpSet } from './set-access.ts';
 
 const scard: Row = {
@@ -99,9 +100,14 @@ const sscan: Row = {
     const scan = new ElementScan(call);
     const map = lookUpSet(call, 1)?.map;
     if (map === undefined) return scan.replyEmpty();
-    scan.replyPage(map, () => {
+    const write = (): number => {
       replySpan(call.reply, map.field());
       return 1;
+    };
+    scan.replyPage(map, write, () => {
+      const { bytes, start, end } = map.field();
+      if (map.count <= COMPACT.elements) return end - start <= COMPACT.elementBytes;
+      return map.count <= COMPACT.integers && parseInt64(bytes, start, end) !== undefined;
     });
   },
 };

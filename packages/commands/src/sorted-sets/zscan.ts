@@ -1,7 +1,7 @@
 /** ZSCAN. */
 import { EMPTY } from '@torc/collections/pages/span';
 import { replySpan } from '../collection-access.ts';
-import { ElementScan, SCAN_SYNTAX } from '../elements/element-scan.ts';
+import { COMPACT, ElementScan, SCAN_SYNTAX } from '../elements/element-scan.ts';
 import type { Row } from '../table/row.ts';
 import { lookUpSortedSet } from './access.ts';
 import { scoreText } from './scores.ts';
@@ -28,10 +28,15 @@ export const zscan: Row = {
           visit();
         }),
     };
-    scan.replyPage(members, () => {
+    const write = (): number => {
       replySpan(call.reply, current.member);
       call.reply.byteString(scoreText(current.score));
       return 2;
-    });
+    };
+    scan.replyPage(
+      members,
+      write,
+      () => set.count <= COMPACT.elements && current.member.length <= COMPACT.elementBytes,
+    );
   },
 };

@@ -66,6 +66,8 @@ export class Broker {
   readonly #events = new CommitQueue((message) => this.#publish(message, !this.keepsEventsLocal));
   readonly #skipsCommit: boolean;
   #committedBatch = 0;
+  #isDeferring = false;
+  #deferred: { readonly batch: number; readonly message: Message }[] = [];
 
   constructor(probe: Probe, eventClasses = 0) {
     this.eventClasses = eventClasses;
@@ -92,6 +94,30 @@ export class Broker {
 
   /** Publishes a keyspace event once the commit log batch that holds its write is committed. */
   publishEvent(batch: number, message: Message): void {
+    if (this.#isDeferring) this.#deferred.push({ batch, message });
+    else this.publishExpiry(batch, message);
+  }
+
+  /**
+   * Keeps the events of the next command until `endDeferral`. A leader deletes the expired values that a command has
+   * found only after that command, but their events must come first.
+   */
+  deferEvents(): void {
+    this.endDeferral(true);
+    this.#isDeferring = true;
+  }
+
+  /** Publishes the deferred events, or drops them because their command will run again. */
+  endDeferral(publishes: boolean): void {
+    this.#isDeferring = false;
+    if (this.#deferred.length === 0) return;
+    const deferred = this.#deferred;
+    this.#deferred = [];
+    if (publishes) for (const { batch, message } of deferred) this.publishExpiry(batch, message);
+  }
+
+  /** Like `publishEvent`, but never deferred. */
+  publishExpiry(batch: number, message: Message): void {
     if (this.#events.bytes >= MAX_HELD_EVENT_BYTES) this.counts.droppedEvents += 1;
     else this.#events.add(batch <= this.#committedBatch || this.#skipsCommit ? 0 : batch, message);
   }

@@ -19,6 +19,9 @@ const ALL = flagOf('n') - 1;
 /** The flag of the event `new`. Commands test it, because that event needs an additional read. */
 export const NEW_KEYS: number = flagOf('n');
 
+/** The classes of the events `expired` and `hexpired`. */
+export const EXPIRIES: number = flagOf('x') | flagOf('h');
+
 /** Maps each event to the letter of its class. */
 const EVENTS = {
   copy_to: 'g',

@@ -104,7 +104,13 @@ export class Execution {
       request.end('elsewhere', leadership?.leaderOf(partition));
     } else if (isCopyCount(request)) this.#countCopies(leadership, request, nowMs);
     else if (this.#isNew(leadership, request) && this.#hasReplicas(leadership, request)) {
-      return this.#run(leadership, request, nowMs);
+      const { broker } = this.#parts.node;
+      broker.deferEvents();
+      try {
+        return this.#run(leadership, request, nowMs);
+      } finally {
+        broker.endDeferral(true);
+      }
     }
     return nowMs;
   }

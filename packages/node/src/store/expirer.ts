@@ -19,6 +19,7 @@ import type { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { Broker } from '../pubsub/broker.ts';
 import { eventMessages, type KeyEvent } from '../pubsub/keyspace-events.ts';
+import { type ExpiryCause, expiryCauseOf } from './expiry-watch.ts';
 import type { KeyHolds } from './key-holds.ts';
 import type { RecordStore } from './record-store.ts';
 
@@ -38,6 +39,7 @@ export class Expirer {
     this.#engine = engine;
     this.#recordStore = recordStore;
     this.#broker = broker;
+    recordStore.expiries.onReplaced = (key, cause) => this.#report(key, cause);
   }
 
   /**
@@ -64,12 +66,19 @@ export class Expirer {
   #expireOnlyValue(key: EngineKey): void {
     const engine = this.#engine;
     const view = this.#view;
+    const cause = expiryCauseOf(view.bytes, view.start);
     this.#recordStore.garbage.replaces(key.bucket, view);
     const ref = engine.stage(key, view, winnerValueAt(view.bytes, view.start) - view.start, false);
     writeExpiredRecord(engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref), view.bytes, view.start);
     engine.publish(ref, key, view, REMOVES_VALUE);
+    this.#report(key, cause);
+  }
+
+  #report(key: EngineKey, cause: ExpiryCause): void {
     this.count += 1;
-    this.notify(key, 'expired');
+    if (cause === 'key') return this.notify(key, 'expired');
+    this.notify(key, 'hexpired');
+    this.notify(key, 'del');
   }
 
   #expireSiblings(key: EngineKey, cutoffMs: number): void {
@@ -90,7 +99,7 @@ export class Expirer {
     const broker = this.#broker;
     if (broker.eventClasses === 0) return;
     for (const message of eventMessages(broker.eventClasses, event, bucket, bytes.subarray(start, end))) {
-      broker.publishEvent(this.#engine.openBatch, message);
+      broker.publishExpiry(this.#engine.openBatch, message);
     }
   }
 }

@@ -12,6 +12,9 @@ import type { EngineKey } from '@torc/storage/key';
 import { positionRange } from './ranges.ts';
 import { RecordWalk, type ScanPlace } from './record-walk.ts';
 
+/** A page also ends after this many deleted or expired keys, which cost little to skip. */
+const MAX_DEAD_RECORDS = 16_384;
+
 /** Records between yields to the event loop. */
 const PAUSE_EVERY = 512;
 
@@ -31,8 +34,8 @@ export interface KeyWalkOptions {
    */
   readonly behind?: Uint8Array | undefined;
   /**
-   * The number of records to examine for one page, including tombstones. Up to `EXTRA_RECORDS` more are read, so that
-   * keys with the same ring position stay on one page.
+   * The number of live keys to examine for one page, or Infinity to read the whole range. Up to `EXTRA_RECORDS` more
+   * records are read, so that keys with the same ring position stay on one page.
    */
   readonly most: number;
 }
@@ -58,16 +61,19 @@ export async function walkKeys(
   try {
     const walk = new RecordWalk(engine, snapshot, positionRange(bucket, from, to));
     const place = behind === undefined ? undefined : { position: from, key: behind };
-    let seen = 0;
+    const mostDead = Math.max(most, MAX_DEAD_RECORDS);
+    let [live, dead] = [0, 0];
     let last = from;
     for (let more = await walk.begin(place); more; more = walk.nextNow() ?? (await walk.next())) {
       const { position } = walk.key;
-      if (seen >= most && position !== last) return { nextPosition: position };
+      if ((live >= most || dead >= mostDead) && position !== last) return { nextPosition: position };
       last = position;
-      const wantsNoMore = isLive(walk) && visit(walk.key, winnerType(walk.recordBytes, walk.recordStart));
-      seen += 1;
-      if (wantsNoMore || seen >= most + EXTRA_RECORDS) return { place: walk.place() };
-      if (seen % PAUSE_EVERY === 0) await engine.pause();
+      const hasValue = isLive(walk);
+      if (hasValue) live += 1;
+      else dead += 1;
+      const wantsNoMore = hasValue && visit(walk.key, winnerType(walk.recordBytes, walk.recordStart));
+      if (wantsNoMore || Math.max(live - most, dead - mostDead) >= EXTRA_RECORDS) return { place: walk.place() };
+      if ((live + dead) % PAUSE_EVERY === 0) await engine.pause();
     }
     return undefined;
   } finally {

@@ -56,6 +56,7 @@ import { GarbageQueue } from './collections/garbage-queue.ts';
 import { StampAliases } from './collections/stamp-aliases.ts';
 import { Patcher } from './collections/patcher.ts';
 import { StoredPages } from './collections/stored-pages.ts';
+import { ExpiryWatch } from './expiry-watch.ts';
 import { RunningCommand } from './running-command.ts';
 import { requireFewSiblings } from './sibling-limits.ts';
 import { orderStampIn } from './order-stamp.ts';
@@ -109,6 +110,7 @@ export class RecordStore {
    */
   #hasRoom = false;
   readonly running: RunningCommand;
+  readonly expiries: ExpiryWatch;
   readonly pages: StoredPages;
   readonly gate: CollectionGate = new CollectionGate();
   readonly garbage: GarbageQueue = new GarbageQueue();
@@ -139,6 +141,7 @@ export class RecordStore {
     this.#identity = identity;
     this.#engine = parts.engine;
     this.running = new RunningCommand(parts.engine);
+    this.expiries = new ExpiryWatch(parts.clock);
     this.#patcher = new Patcher(parts.engine, this.running);
     this.pages = new StoredPages(parts.engine, this.running, this.#patcher, identity.actor);
     this.collections = new StoredCollections(parts, this.pages, this.gate, identity.actor);
@@ -185,8 +188,10 @@ export class RecordStore {
     const expiresAtMs = words === undefined ? winnerExpiresAtMs(bytes, start) : winnerExpiresIn(words, start);
     if (this.hasExpired(expiresAtMs)) {
       this.running.foundExpired(key);
+      this.expiries.onFound?.(key);
       return this.#readBehindWinner(key, into);
     }
+    if (expiresAtMs !== 0) this.expiries.foundAlive(expiresAtMs);
     into.live = true;
     into.bytes = bytes;
     into.valueStart = winnerValueAt(bytes, start);
@@ -267,6 +272,7 @@ export class RecordStore {
 
   prepare(): void {
     this.#stamps.refresh();
+    this.expiries.beginCommand();
   }
 
   /**
@@ -283,8 +289,17 @@ export class RecordStore {
    */
   write(key: EngineKey, next: NextVersion): void {
     this.#admit(key, next);
+    const found = this.#engine.readForWrite(key, this.#view);
+    // A write set has examined the old value when it buffered the write.
+    const cause = found && !this.#hasRoom ? this.expiries.causeIn(this.#view) : undefined;
+    this.#writeOver(key, next, found);
+    if (cause !== undefined) this.expiries.onReplaced(key, cause);
+  }
+
+  /** `#view` must show the key's record, if `foundBefore` says that there is one. */
+  #writeOver(key: EngineKey, next: NextVersion, foundBefore: boolean): void {
     const old = this.#view;
-    let found = this.#engine.readForWrite(key, old);
+    let found = foundBefore;
     if (found && winnerType(old.bytes, old.start) !== STRING) this.garbage.replaces(key.bucket, old, next);
     if (old.from === FROM_ACTIVE) {
       const words = this.#engine.memtable.wordsOf(old.ref);
@@ -395,7 +410,9 @@ export class RecordStore {
   /** A write with a causal context. It supersedes the versions in `context`, and keeps the others as siblings. */
   writeSeen(key: EngineKey, next: NextVersion, context: VersionVector): void {
     this.#admit(key, next);
+    const cause = this.#engine.readForWrite(key, this.#view) ? this.expiries.causeIn(this.#view) : undefined;
     this.#writeLong(key, next, context);
+    if (cause !== undefined) this.expiries.onReplaced(key, cause);
   }
 
   /**
@@ -472,7 +489,8 @@ export class RecordStore {
     const recordBytes = headBytes + valueBytes;
     const logBytes = pending.logBytes + ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES + key.end - key.start + recordBytes;
     this.running.requireRoom(logBytes);
-    return { logBytes, highest: Math.max(pending.highest, highestStampAt(old.bytes, oldAt)) };
+    const expired = oldAt < 0 ? undefined : this.expiries.causeIn(old);
+    return { logBytes, highest: Math.max(pending.highest, highestStampAt(old.bytes, oldAt)), expired };
   }
 
   /**

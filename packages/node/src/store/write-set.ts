@@ -28,6 +28,7 @@ import { MAX_VALUE_BYTES } from '../options.ts';
 import { CollectionStore, type OpenedHead, type PageEditor, type PageReader } from './collections/collection-store.ts';
 import { isHead } from './collections/garbage-queue.ts';
 import { PendingPages } from './collections/pending-pages.ts';
+import type { ExpiryCause } from './expiry-watch.ts';
 import type { RecordStore } from './record-store.ts';
 import { NextVersion, type ReadView, type ValueCopier } from './views.ts';
 
@@ -68,6 +69,8 @@ export interface WriteTotals {
   readonly logBytes: number;
   /** The highest timestamp in the existing records that a transaction's writes will overwrite. */
   readonly highest: number;
+  /** Set if the last of the writes replaces a stored value that has expired. */
+  readonly expired?: ExpiryCause | undefined;
 }
 
 const NO_WRITES: WriteTotals = { logBytes: 0, highest: 0 };
@@ -326,6 +329,7 @@ export class WriteSet implements PageReader, PageEditor {
       record,
       logBytes,
       highest,
+      expired: previous === undefined ? totals.expired : undefined,
     };
     this.#writes.push(write);
     if (this.#latest !== undefined) this.#latest.set(hash, write);
@@ -389,6 +393,7 @@ export class WriteSet implements PageReader, PageEditor {
       for (const page of pages ?? NO_PAGES) if (!page.isReplaced) store.pages.write(page, pageStamp);
       if (store.writeSetBug !== undefined && pages !== undefined) this.#mishandleHeads();
       for (const write of this.#writes) {
+        if (write.expired !== undefined) store.expiries.onReplaced(this.#keyOf(write), write.expired);
         if (write.isReplaced) this.#queueIfHead(write);
         else if (write.record !== undefined) store.put(this.#keyOf(write), write.record);
         else if (!this.#patch(write)) store.write(this.#keyOf(write), this.#versionOf(write));

@@ -107,11 +107,15 @@ export class Dispatcher {
     const ring = this.#ring;
     if (ring.any && ring.waitsBehind(command)) this.#decoder.rewind();
     else if (this.#beginsLocally(command, local)) {
+      const { broker } = this.#call.node;
+      broker.deferEvents();
       const hasRun = this.#runHere(command);
       this.#call.localScriptAt = undefined;
-      if (!hasRun) local.cancel();
-      else if (endLocal(this.#call, local)) return true;
-      else this.#forward(command);
+      const isAnswered = hasRun && endLocal(this.#call, local);
+      broker.endDeferral(isAnswered);
+      if (isAnswered) return true;
+      if (hasRun) this.#forward(command);
+      else local.cancel();
     } else if (!ring.isRouted(command)) return this.#runHere(command);
     else if (!this.#isPaused(command)) this.#forward(command);
     return false;
@@ -130,6 +134,7 @@ export class Dispatcher {
     else if (this.#server.pauses.isOn && this.#isPaused(command)) return false;
     const waiting = execute(this.#call, command, prepared, this.#keysAhead);
     if (waiting === undefined) return true;
+    this.#server.monitors.abandon(this.#call.session);
     if (command.begin !== undefined) this.begun = command;
     this.#waitFor(waiting, true);
     return false;
@@ -142,6 +147,7 @@ export class Dispatcher {
 
   #forward(command: Command): void {
     this.#forgetWait();
+    this.#server.monitors.abandon(this.#call.session);
     this.#show(command);
     this.#ring.ask(command);
   }
@@ -166,10 +172,12 @@ export class Dispatcher {
     this.#decoder.rewind();
     this.isWaiting = true;
     this.isUnderWay = isUnderWay;
+    this.#call.session.isPaused = !isUnderWay;
     this.#listener.waits(isUnderWay);
     const resumed = work.then((prepared) => {
       this.isWaiting = false;
       this.isUnderWay = false;
+      this.#call.session.isPaused = false;
       this.prepared = prepared;
       this.#listener.waited(isUnderWay);
     });

@@ -1,10 +1,11 @@
 /** Compares with Redis 8.8 the newer options and commands that the generated calls do not reach. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { DISCOVERIES } from '@torc/testkit/clients/expiry-discoveries';
 import { torcOnly } from '@torc/testkit/processes/launch';
 import { newerServer, RedisProcess } from '@torc/testkit/processes/redis-process';
 import { LoneNode } from '../support/lone-node.ts';
-import { Pair } from './pair.ts';
+import { Line, Pair } from './pair.ts';
 import { line } from './reply-tree.ts';
 
 const REDIS = newerServer('redis-server', '8.8', 'TORC_REDIS_8');
@@ -43,6 +44,22 @@ describe('Torc and Redis 8.8', { skip: torcOnly || REDIS.missing }, () => {
   test('keep the same number of large entries with MAXLEN ~', () => {
     const adds = Array.from({ length: 12 }, () => `XADD s MAXLEN ~ 5 1-* f ${'x'.repeat(5000)}`);
     return assertSame(2, [...adds, 'XLEN s', 'XTRIM s MAXLEN ~ 0 LIMIT 2', 'XTRIM s MINID ~ 1-11']);
+  });
+
+  test('agree on the events of an expired key: Redis sends those that other tests expect of Torc', async () => {
+    await using lazy = await RedisProcess.startProgram(REDIS.program, '--enable-debug-command', 'yes');
+    const [client, subscriber] = [await Line.open(lazy.port), await Line.open(lazy.port)];
+    const send = (...commands: readonly string[]): Promise<unknown> =>
+      client.send(commands.map((one) => one.split(' ')));
+    await send('DEBUG SET-ACTIVE-EXPIRE 0');
+    await subscriber.send([['PSUBSCRIBE', '__keyevent@0__:*']]);
+    for (const { setup, commands, events } of DISCOVERIES) {
+      await send('FLUSHALL', 'CONFIG SET notify-keyspace-events ', setup, 'DEBUG SLEEP 0.02');
+      await send('CONFIG SET notify-keyspace-events AEnm', ...commands, 'PUBLISH __keyevent@0__:end k');
+      const heard: string[] = [];
+      while (heard.at(-1) !== 'end') heard.push((await subscriber.send([], 1))[0]?.parts[2]?.text?.split(':')[1] ?? '');
+      assert.equal(heard.join(' '), `${events} end`, commands.join('; '));
+    }
   });
 
   test('wake XREAD + with the last entry', async () => {

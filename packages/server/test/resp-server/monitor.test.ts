@@ -47,6 +47,20 @@ test('a command that waits for the disk is shown once', async () => {
   ]);
 });
 
+test('a script is shown before its commands, and they are shown once, however often it is started', async () => {
+  for (const always of [[], ['script-runs-long']] as const) {
+    const watched = await Watched.open({ always, engine: { blockBytes: 256 } });
+    await watched.ask(watched.client, 'SET cold 1');
+    await watched.world.scheduler.settle(watched.world.node.flush());
+    await watched.ask(watched.monitor, 'MONITOR');
+    const script = "EVAL redis.call('PING');redis.call('GET','cold') 0";
+    const names = async (...commands: string[]): Promise<string> =>
+      (await watched.linesOf(...commands)).map((line) => /"(\w+)"/.exec(line)?.[1]).join(' ');
+    assert.equal(await names(script), 'EVAL PING GET');
+    assert.equal(await names('MULTI', script, 'EXEC'), 'MULTI EVAL PING GET EXEC');
+  }
+});
+
 test('no password is shown', async () => {
   const watched = await Watched.open();
   await watched.ask(watched.monitor, 'MONITOR');

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { PUBSUB } from '@torc/base/ports/transport';
+import { DISCOVERIES } from '@torc/testkit/clients/expiry-discoveries';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import type { Reply } from '@torc/wire/resp/reply';
 import { runPublishingRing } from '../../src/bugs/publishing-ring.ts';
@@ -96,6 +97,34 @@ test('one subscription hears each expired key of the ring once', async () => {
   await ring.world.pass(3000);
   const expected = keys.map((key) => `message __keyevent@0__:expired ${key}`);
   assert.deepEqual(subscriber.received.slice(1).map(textOf).sort(), expected.sort());
+});
+
+test('the leader and the other nodes send the events of Redis, however an expiry is discovered', async () => {
+  const ring = newRing();
+  const [first] = ring.nodes;
+  await ring.world.start();
+  await ask(ring, first, 'CONFIG SET notify-keyspace-events AEnm');
+  const subscriber = first.connectRaw();
+  const { received } = subscriber;
+  subscriber.send(commandBytes(['PSUBSCRIBE', '__keyevent@0__:*']));
+  for (const member of ring.nodes) {
+    const connection = member.connectRaw();
+    const eventsOf = async (commands: readonly string[], withinMs: number): Promise<string> => {
+      const before = received.length;
+      for (const command of commands) connection.send(commandBytes(command.split(' ')));
+      await ring.world.pass(withinMs);
+      return received
+        .slice(before)
+        .map((event) => /__:(\w+)/.exec(textOf(event))?.[1])
+        .join(' ');
+    };
+    for (const { setup, commands, events } of DISCOVERIES) {
+      await eventsOf(['DEL k {k}2'], 100);
+      // Background expiry may come first, so its events are collected too.
+      const heard = `${await eventsOf([setup], 30)} ${await eventsOf(commands, 600)}`;
+      assert.equal(heard.replace(/^new h?set h?expire +/, ''), events, `${commands.join('; ')} at ${member.host}`);
+    }
+  }
 });
 
 test('the queue for a stalled peer is bounded, and the other peer gets every message', async () => {

@@ -107,6 +107,7 @@ export const client: AdminContainer = {
       run(call): void {
         if (call.isWord(2, 'on')) {
           call.session.replies = 'on';
+          call.session.unsuppressed = undefined;
           call.reply.ok();
         } else if (call.isWord(2, 'off')) {
           call.session.replies = 'off';

@@ -72,7 +72,7 @@ function clientFlags({ isMonitor, session }: ClientFacts): string {
   let flags = isMonitor ? 'O' : '';
   if (typeOf(session) === 'pubsub') flags += 'P';
   if (session.transaction?.isOpen === true) flags += 'x';
-  if (session.blocked?.hasWaited === true) flags += 'b';
+  if (session.blocked?.hasWaited === true || session.isPaused) flags += 'b';
   if (session.closing) flags += 'c';
   if (session.noEvict) flags += 'e';
   if (session.noTouch) flags += 'T';

@@ -38,6 +38,8 @@ export class CommandStats implements CallObserver {
   /** The number of key lookups by read commands that found the key. `keyspaceMisses` counts those that did not. */
   keyspaceHits = 0;
   keyspaceMisses = 0;
+  /** The values that the totals of INFO had at the last CONFIG RESETSTAT. The totals themselves never go down. */
+  totalsAtReset: Readonly<Record<string, number>> = {};
   #counts = new Map<Command, CommandCounts>();
   readonly #errors = new Map<string, number>();
   readonly #nowMs: () => number;

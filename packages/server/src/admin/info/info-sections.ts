@@ -1,4 +1,5 @@
 /** The sections of INFO. Fields use Redis's names where an equivalent exists. Torc's own fields are under `# Torc`. */
+import { machine, release, type } from 'node:os';
 import { REDIS_VERSION } from '@torc/commands/scripting/lua/redis-library';
 import type { NodeFigures, TorcNode } from '@torc/node/node';
 import type { CommandCounts } from './command-stats.ts';
@@ -24,9 +25,12 @@ export function infoSections(node: TorcNode, info: ServerInfo, host?: RingHost):
         redis_version: REDIS_VERSION,
         torc_version: info.version,
         redis_mode: host === undefined ? 'standalone' : 'cluster',
+        os: `${type()} ${release()} ${machine()}`,
+        arch_bits: /64|s390x/.test(machine()) ? 64 : 32,
         process_id: info.processId(),
         run_id: info.runId,
         tcp_port: info.port,
+        server_time_usec: node.wallMs() * 1000,
         uptime_in_seconds: uptimeSeconds,
         uptime_in_days: Math.floor(uptimeSeconds / 86400),
       },
@@ -49,7 +53,7 @@ export function infoSections(node: TorcNode, info: ServerInfo, host?: RingHost):
         rdb_last_bgsave_status: info.saves.lastSucceeded ? 'ok' : 'err',
       },
     },
-    { title: 'Stats', fields: { ...statsFields(info), expired_keys: figures.expiredKeys } },
+    { title: 'Stats', fields: statsFields(info) },
     { title: 'Replication', fields: { role: 'master', connected_slaves: 0 } },
     { title: 'CPU', fields: { used_cpu_sys: cpu.system.toFixed(3), used_cpu_user: cpu.user.toFixed(3) } },
     { title: 'Modules', fields: {} },
@@ -57,7 +61,7 @@ export function infoSections(node: TorcNode, info: ServerInfo, host?: RingHost):
     { title: 'Latencystats', isExtra: true, fields: latencyStats(info) },
     { title: 'Errorstats', fields: errorStats(info) },
     { title: 'Cluster', fields: host === undefined ? { cluster_enabled: 0 } : clusterFields(host, 0) },
-    { title: 'Keyspace', fields: keyspace(figures.keysByDb) },
+    { title: 'Keyspace', fields: keyspace(node, figures.keysByDb) },
     torcSection(node, figures, info, host),
   ];
 }
@@ -68,16 +72,18 @@ export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: Nod
 }
 
 function clientFields(info: ServerInfo): InfoSection['fields'] {
+  const paused = info.pauses.isOn ? info.clients().filter(({ session }) => session.isPaused).length : 0;
   return {
     connected_clients: info.connections(),
     maxclients: info.maxConnections,
-    blocked_clients: info.blockedClients,
+    blocked_clients: info.blockedClients + paused,
     pubsub_clients: info.node.broker.subscriptions.subscribers,
   };
 }
 
 function memoryFields(info: ServerInfo, figures: NodeFigures): InfoSection['fields'] {
   const usedBytes = info.usedBytes();
+  const { cache, libraries } = info.scripts;
   return {
     used_memory: usedBytes,
     used_memory_human: humanSize(usedBytes),
@@ -86,7 +92,12 @@ function memoryFields(info: ServerInfo, figures: NodeFigures): InfoSection['fiel
     used_memory_rss: info.residentBytes(),
     used_memory_dataset: dataInMemoryBytes(figures),
     mem_clients_normal: info.unfinished.bytes + info.unsent.bytes + info.inboxes.bytes,
+    used_memory_scripts: cache.sizeBytes,
+    number_of_cached_scripts: cache.count,
+    number_of_functions: libraries.all.reduce((sum, { functions }) => sum + functions.length, 0),
+    number_of_libraries: libraries.all.length,
     maxmemory: 0,
+    maxmemory_human: humanSize(0),
     maxmemory_policy: 'noeviction',
   };
 }
@@ -97,23 +108,36 @@ function humanSize(bytes: number): string {
   return power === 0 ? `${bytes}B` : `${(bytes / 1024 ** power).toFixed(2)}${'KMGT'.charAt(power - 1)}`;
 }
 
-function statsFields(info: ServerInfo): InfoSection['fields'] {
-  const denied = info.access.log.totals;
-  const topics = info.node.broker.subscriptions.localTopics;
+/** The fields that count from the start of the node, and that INFO shows since the last CONFIG RESETSTAT. */
+export function totalsOf(info: ServerInfo): Record<string, number> {
   return {
     total_connections_received: info.totalConnections,
     total_commands_processed: info.totalCommands,
     total_net_input_bytes: info.traffic.inputBytes,
     total_net_output_bytes: info.traffic.outputBytes,
     rejected_connections: info.refusedConnections,
+    expired_keys: info.node.figures().expiredKeys,
+    client_output_buffer_limit_disconnections: info.inboxes.cutOff,
+    evicted_clients: info.unfinished.cutOff + info.unsent.cutOff,
+  };
+}
+
+function statsFields(info: ServerInfo): InfoSection['fields'] {
+  const { errors, totalsAtReset } = info.stats;
+  const denied = info.access.log.totals;
+  const topics = info.node.broker.subscriptions.localTopics;
+  const totals = Object.entries(totalsOf(info)).map(
+    ([name, total]) => [name, total - (totalsAtReset[name] ?? 0)] as const,
+  );
+  return {
+    ...Object.fromEntries(totals),
+    total_error_replies: [...errors.values()].reduce((sum, count) => sum + count, 0),
     evicted_keys: 0,
     keyspace_hits: info.stats.keyspaceHits,
     keyspace_misses: info.stats.keyspaceMisses,
     pubsub_channels: topics.channel,
     pubsub_patterns: topics.pattern,
     pubsubshard_channels: topics.shard,
-    client_output_buffer_limit_disconnections: info.inboxes.cutOff,
-    evicted_clients: info.unfinished.cutOff + info.unsent.cutOff,
     acl_access_denied_auth: denied.auth,
     acl_access_denied_cmd: denied.command,
     acl_access_denied_key: denied.key,
@@ -236,8 +260,11 @@ function ringFields({ ring }: RingHost): InfoSection['fields'] {
   };
 }
 
-function keyspace(keysByDb: ReadonlyMap<number, number>): Record<string, string> {
+function keyspace(node: TorcNode, keysByDb: ReadonlyMap<number, number>): Record<string, string> {
   const fields: Record<string, string> = {};
-  for (const [db, keys] of keysByDb) if (keys > 0) fields[`db${db}`] = `keys=${keys},expires=0,avg_ttl=0`;
+  for (const [db, keys] of keysByDb) {
+    const { expiring, averageTtlMs } = node.expiryCensus.of(db);
+    if (keys > 0) fields[`db${db}`] = `keys=${keys},expires=${expiring},avg_ttl=${averageTtlMs}`;
+  }
   return fields;
 }

@@ -1,6 +1,6 @@
 /** INFO [section …]: server information and statistics, with Redis's field names. */
-import type { AdminRow } from '../server-info.ts';
-import { infoSections } from './info-sections.ts';
+import type { AdminCall, AdminRow } from '../server-info.ts';
+import { type InfoSection, infoSections } from './info-sections.ts';
 
 export const info: AdminRow = {
   name: 'info',
@@ -11,14 +11,12 @@ export const info: AdminRow = {
   summary: 'Returns information and statistics, by section.',
   syntax: '[section ...]',
   readsEngine: true,
+  // In a transaction or a script, the expiries are those of the last census.
+  begin: (call) => (isAsked(namesOf(call), { title: 'Keyspace' }) ? call.node.expiryCensus.refresh() : undefined),
+  mayQueue: () => true,
   run(call): void {
-    const asked: string[] = [];
-    for (let at = 1; at < call.args.count; at += 1) asked.push(call.text(at).toLowerCase());
-    const sections = infoSections(call.node, call.server, call.ringHost).filter(({ title, isExtra }) => {
-      if (asked.includes('all') || asked.includes('everything')) return true;
-      if (isExtra !== true && (asked.length === 0 || asked.includes('default'))) return true;
-      return asked.includes(title.toLowerCase());
-    });
+    const asked = namesOf(call);
+    const sections = infoSections(call.node, call.server, call.ringHost).filter((one) => isAsked(asked, one));
     const texts = sections.map(({ title, fields }) => {
       const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
       return `# ${title}\r\n${lines.join('')}`;
@@ -26,3 +24,13 @@ export const info: AdminRow = {
     call.reply.verbatim(texts.join('\r\n'));
   },
 };
+
+function namesOf(call: AdminCall): string[] {
+  return Array.from({ length: call.args.count - 1 }, (_, at) => call.text(at + 1).toLowerCase());
+}
+
+function isAsked(asked: readonly string[], { title, isExtra }: Omit<InfoSection, 'fields'>): boolean {
+  if (asked.includes('all') || asked.includes('everything')) return true;
+  if (isExtra !== true && (asked.length === 0 || asked.includes('default'))) return true;
+  return asked.includes(title.toLowerCase());
+}

@@ -6,6 +6,7 @@
  *    redacted.
  * 3. Lines are written at the end of the event-loop turn, so they never interrupt a reply.
  * 4. Line length is limited, and a monitor that falls behind or loses its permissions is disconnected.
+ * 5. A script's commands are shown after the script, when it has ended. An abandoned attempt shows none.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { CommandNeeds } from '@torc/commands/acl/command-needs';
@@ -53,6 +54,8 @@ export class Monitors {
    * For each session in MONITOR mode, the output that was produced in this event-loop turn and has not been sent yet.
    */
   readonly #pending = new Map<Session, string>();
+  /** The lines of running scripts, and the time of the first line, by the id of the client. */
+  readonly #scripts = new Map<number, { readonly wallMs: number; lines: string }>();
   #isFlushSet = false;
 
   constructor(parts: MonitorsParts) {
@@ -71,16 +74,36 @@ export class Monitors {
   remove(session: Session): void {
     this.#pending.delete(session);
     this.any = this.#pending.size > 0;
+    if (this.any) this.abandon(session);
+    else this.#scripts.clear();
+  }
+
+  /** Forgets the commands of a client's script that will be started again. */
+  abandon({ id }: Session): void {
+    if (this.any) this.#scripts.delete(id);
   }
 
   feed({ args, node, session }: Call, command: Command): void {
     // Redis marks scripts as `skip_monitor` too, but shows them all the same.
     if (command.flags.includes('admin') || (command.flags.includes('skip_monitor') && command.script === undefined))
       return;
-    const time = (node.wallMs() / 1000).toFixed(3);
-    const line = `+${time}000 [${session.db} ${session.address()}] ${argumentsText(command, args)}\r\n`;
+    const lineAt = (wallMs: number): string =>
+      `+${(wallMs / 1000).toFixed(3)}000 [${session.db} ${session.address()}] ${argumentsText(command, args)}\r\n`;
+    const nowMs = node.wallMs();
+    const script = this.#scripts.get(session.id) ?? { wallMs: nowMs, lines: '' };
+    // A forwarded script has no client here. It was shown by the node that forwarded it.
+    if (session.isScript && session.id !== 0) {
+      if (script.lines.length <= MAX_BACKLOG_BYTES) script.lines += lineAt(nowMs);
+      this.#scripts.set(session.id, script);
+      return;
+    }
+    this.#scripts.delete(session.id);
+    this.#show(command.runsQueue === true ? script.lines + lineAt(nowMs) : lineAt(script.wallMs) + script.lines);
+  }
+
+  #show(text: string): void {
     for (const [monitor, lines] of this.#pending) {
-      if (lines.length <= MAX_BACKLOG_BYTES) this.#pending.set(monitor, lines + line);
+      if (lines.length <= MAX_BACKLOG_BYTES) this.#pending.set(monitor, lines + text);
     }
     if (this.#isFlushSet) return;
     this.#isFlushSet = true;

@@ -74,8 +74,10 @@ function namesOf({ args }: AdminCall): string[] {
 /** Writes a confirmation with the number of remaining subscriptions. Shard channels are counted separately. */
 function confirm({ reply, session }: AdminCall, kind: TopicKind, word: string, name: string | undefined): void {
   const count = (of: TopicKind): number => session.subscriber?.topics[of].size ?? 0;
+  const begin = reply.end;
   reply.push(3);
   reply.text(word);
   reply.value(name === undefined ? null : latin1Bytes(name));
   reply.integer(kind === 'shard' ? count('shard') : count('channel') + count('pattern'));
+  if (session.replies !== 'on') (session.unsuppressed ??= []).push(reply.copyFrom(begin));
 }

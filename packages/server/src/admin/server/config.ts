@@ -9,6 +9,7 @@ import { isError } from '@torc/commands/routing/reply-parts';
 import { clampToSafe } from '@torc/commands/values/int64';
 import { parseEventClasses } from '@torc/node/pubsub/keyspace-events';
 import { runAside } from '@torc/storage/run-aside';
+import { totalsOf } from '../info/info-sections.ts';
 import type { AdminCall, AdminContainer } from '../server-info.ts';
 import { changeUsers } from '../users/change-users.ts';
 import { type Setting, SETTINGS } from './settings.ts';
@@ -35,9 +36,10 @@ export const config: AdminContainer = {
       },
     },
     resetstat: {
-      summary: 'Resets the statistics of commands and errors.',
+      summary: 'Resets the statistics of commands and errors, and the totals of INFO.',
       run(call): void {
         call.server.stats.reset();
+        call.server.stats.totalsAtReset = totalsOf(call.server);
         call.reply.ok();
       },
     },

@@ -1,0 +1,143 @@
+/** Replies that clients and their test suites expect to be those of Redis: scan pages, INFO and CLIENT REPLY. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PlainClient } from './plain-client.ts';
+import { RespWorld } from './resp-world.ts';
+
+/** Returns the reply to the last command. */
+type Ask = (...commands: readonly string[]) => Promise<string>;
+
+async function open(): Promise<{ world: RespWorld; ask: Ask }> {
+  const world = await RespWorld.open();
+  const client = new PlainClient(world);
+  const ask: Ask = async (...commands) => {
+    client.replies.length = 0;
+    client.send(...commands);
+    assert.ok(await world.scheduler.runUntil(() => client.replies.length >= commands.length, 60_000));
+    return client.replies.at(-1) as string;
+  };
+  return { world, ask };
+}
+
+function words(count: number, word: (n: number) => string): string {
+  return Array.from({ length: count }, (_, n) => word(n)).join(' ');
+}
+
+function cursorOf(page: string): string {
+  return /\d+/.exec(page)?.[0] ?? '';
+}
+
+function fieldOf(info: string, name: string): string | undefined {
+  return new RegExp(`^${name}:(.*)\r$`, 'm').exec(info)?.[1];
+}
+
+test('SCAN skips deleted keys up to a limit of their own', async () => {
+  const { ask } = await open();
+  const scanAfterDeleting = async (count: number): Promise<{ pages: number; kept: number }> => {
+    await ask(`MSET ${words(count, (n) => `gone${n} v`)}`, `DEL ${words(count, (n) => `gone${n}`)}`);
+    const pages = [await ask('SCAN 0')];
+    while (cursorOf(pages.at(-1) as string) !== '0') pages.push(await ask(`SCAN ${cursorOf(pages.at(-1) as string)}`));
+    return { pages: pages.length, kept: pages.join().split('kept').length - 1 };
+  };
+  await ask('MSET kept1 v kept2 v kept3 v');
+  assert.deepEqual(await scanAfterDeleting(2000), { pages: 1, kept: 3 });
+  assert.deepEqual(await scanAfterDeleting(17_000), { pages: 2, kept: 3 });
+});
+
+test('a collection that Redis keeps compact is scanned in one page, and a larger one is not', async () => {
+  const { ask } = await open();
+  const text = (bytes: number) => (n: number) => `e${n}`.padEnd(bytes, 'x');
+  for (const [add, scan, isWhole] of [
+    [`HSET k ${words(128, (n) => `${text(64)(n)} ${text(64)(n)}`)}`, 'HSCAN', true],
+    [`HSET k ${words(128, (n) => `e${n} ${text(65)(n)}`)}`, 'HSCAN', false],
+    [`HSET k ${words(513, (n) => `e${n} v`)}`, 'HSCAN', false],
+    [`SADD k ${words(512, (n) => `${1e12 + n}`)}`, 'SSCAN', true],
+    [`SADD k ${words(513, (n) => `${1e12 + n}`)}`, 'SSCAN', false],
+    [`SADD k ${words(128, text(64))}`, 'SSCAN', true],
+    [`SADD k ${words(129, text(64))}`, 'SSCAN', false],
+    [`ZADD k ${words(128, (n) => `1 ${text(64)(n)}`)}`, 'ZSCAN', true],
+    [`ZADD k ${words(128, (n) => `1 ${text(65)(n)}`)}`, 'ZSCAN', false],
+  ] as const) {
+    const added = Number(await ask('DEL k', add));
+    const page = await ask(`${scan} k 0 COUNT 1`);
+    assert.equal(cursorOf(page) === '0', isWhole, `${scan} of ${added}`);
+    if (isWhole) assert.equal(new Set(page.match(/e\d+|\d{13}/g)).size, added);
+  }
+});
+
+test('CLIENT REPLY does not suppress the confirmations of subscriptions', async () => {
+  const { world } = await open();
+  const client = new PlainClient(world);
+  client.send('CLIENT REPLY SKIP', 'SUBSCRIBE a b', 'UNSUBSCRIBE a b', 'CLIENT REPLY OFF', 'PSUBSCRIBE p', 'PING');
+  client.send('PUNSUBSCRIBE', 'MULTI', 'SET k v', 'UNSUBSCRIBE', 'EXEC', 'SUBSCRIBE', 'CLIENT REPLY ON');
+  assert.ok(await world.scheduler.runUntil(() => client.replies.includes('OK'), 1000));
+  assert.equal(
+    client.replies.map((reply) => /\w+/.exec(reply)?.[0]).join(' '),
+    'subscribe subscribe unsubscribe unsubscribe psubscribe punsubscribe unsubscribe OK',
+  );
+});
+
+test('a paused client counts as blocked', async () => {
+  const { world, ask } = await open();
+  const writer = new PlainClient(world);
+  await ask('CLIENT PAUSE 600000 WRITE');
+  writer.send('SET k v');
+  await world.scheduler.runFor(10);
+  assert.equal(fieldOf(await ask('INFO clients'), 'blocked_clients'), '1');
+  assert.match(await ask('CLIENT LIST'), /flags=b .* cmd=set /);
+  await ask('CLIENT UNPAUSE');
+  assert.ok(await world.scheduler.runUntil(() => writer.replies.length === 1, 1000));
+  assert.equal(fieldOf(await ask('INFO clients'), 'blocked_clients'), '0');
+});
+
+test('CONFIG RESETSTAT resets the totals of INFO, but not the ids of clients', async () => {
+  const { world, ask } = await open();
+  await ask('SET k v PX 1', 'NOPE', 'MULTI', 'LPUSH l a', 'INCR l', 'EXEC');
+  await world.scheduler.runFor(2000);
+  const names = ['total_commands_processed', 'total_connections_received', 'total_error_replies', 'expired_keys'];
+  const totals = (info: string): string => names.map((name) => fieldOf(info, name)).join(' ');
+  assert.equal(totals(await ask('INFO stats')), '6 1 2 1');
+  const info = await ask('CONFIG RESETSTAT', 'INFO stats');
+  assert.equal(totals(info), '1 0 0 0');
+  assert.equal(fieldOf(info, 'total_net_input_bytes'), '0');
+  const next = new PlainClient(world);
+  next.send('CLIENT ID');
+  assert.ok(await world.scheduler.runUntil(() => next.replies.length === 1, 1000));
+  assert.deepEqual(next.replies, ['2']);
+});
+
+test('INFO describes the platform and the scripts', async () => {
+  const { ask } = await open();
+  const info = await ask('EVAL return(1) 0', 'SCRIPT LOAD return(2)', 'INFO');
+  const names = ['arch_bits', 'number_of_cached_scripts', 'number_of_libraries', 'number_of_functions'];
+  assert.equal(names.map((name) => fieldOf(info, name)).join(' '), '64 2 0 0');
+});
+
+test('INFO counts the keys that have an expiry, in memory and in tables', async () => {
+  const { world, ask } = await open();
+  const keyspace = async (...commands: string[]): Promise<string | undefined> =>
+    fieldOf(await ask(...commands, 'INFO keyspace'), 'db0');
+  assert.equal(await keyspace('SET a v', 'HSETEX h EX 100 FIELDS 1 f v'), 'keys=2,expires=0,avg_ttl=0');
+  assert.match(
+    (await keyspace('SET b v EX 100', 'SET c v EX 300')) ?? '',
+    /^keys=4,expires=2,avg_ttl=(199\d{3}|200000)$/,
+  );
+  await world.scheduler.settle(world.node.flush());
+  assert.match((await keyspace('PERSIST b', 'DEL c', 'EXPIRE h 500')) ?? '', /^keys=3,expires=1,/);
+  assert.match(await ask("EVAL return(redis.call('INFO','keyspace')) 0"), /db0:keys=3,expires=1,/);
+  assert.match(await ask('MULTI', 'INFO keyspace', 'EXEC'), /db0:keys=3,expires=1,/);
+});
+
+test('INFO estimates the keys with an expiry in a large database, and repeats that only every few seconds', async () => {
+  const { world, ask } = await open();
+  const expiring = async (): Promise<number> => Number(/expires=(\d+)/.exec(await ask('INFO keyspace'))?.[1]);
+  await ask(`MSET ${words(15_000, (n) => `a${n} v`)}`, `MSETEX 5000 ${words(5000, (n) => `b${n} v`)} EX 1000`);
+  const estimate = await expiring();
+  assert.ok(Math.abs(estimate - 5000) < 250, `${estimate}`);
+  await ask(`MSET ${words(4000, (n) => `b${n} v`)}`);
+  assert.equal(await expiring(), estimate);
+  await world.scheduler.runFor(6000);
+  await expiring();
+  await world.scheduler.runFor(1000);
+  assert.ok(Math.abs((await expiring()) - 1000) < 150);
+});
