@@ -4,7 +4,7 @@ import { parseSyntax, type SyntaxArgument } from '@torc/commands/table/syntax';
 import type { Seeded } from '../random.ts';
 import { Draw, STRING_KEY } from './draw.ts';
 import type { Suite } from './suite.ts';
-import { allowedKeys, ownKeys } from './suites.ts';
+import { allowedKeys, GAINED_OPTION, ownKeys } from './suites.ts';
 
 const PATTERNS = ['*', 'e*', 'e?', '*1', '[0-9]*', 'long*a', '', '\xff*'];
 /** A blocking command must end by itself, and soon. */
@@ -21,7 +21,7 @@ export function makeSuiteCommand(row: Command, suite: Suite, random: Seeded): st
   // must be in the same slot.
   const mistake = row.flags.includes('blocking') ? -1 : random.int(40);
   if (mistake === 0) args.pop();
-  else if (mistake === 1) args.push(STRING_KEY);
+  else if (mistake === 1 && !GAINED_OPTION.has(row.name)) args.push(STRING_KEY);
   return [...row.name.split('|'), ...args];
 }
 

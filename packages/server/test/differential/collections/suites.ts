@@ -41,6 +41,9 @@ export function isNewer(name: string): boolean {
   return suiteOf(name) !== undefined && Number.parseFloat(since) > 7;
 }
 
+/** These commands have had an option, and so a variable arity, since Redis 7.2. */
+export const GAINED_OPTION: ReadonlySet<string> = new Set(['zrank', 'zrevrank']);
+
 /** Returns the commands that a suite generates. */
 export function rowsOf(suite: Suite): Command[] {
   return COMMANDS.rows

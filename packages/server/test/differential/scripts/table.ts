@@ -1,6 +1,6 @@
 /** Checks that COMMAND describes each command exactly as Redis does. */
 import assert from 'node:assert/strict';
-import { suiteOf } from '../collections/suites.ts';
+import { GAINED_OPTION, suiteOf } from '../collections/suites.ts';
 import { line, type ReplyTree } from '../reply-tree.ts';
 import { Judge, type Script } from '../script.ts';
 import { isOnlyTorc } from '../rules.ts';
@@ -59,9 +59,6 @@ export const TABLE: Script = {
 };
 
 const SINCE_7_2: ReadonlySet<string> = new Set(['client|setinfo', 'client|no-touch']);
-
-/** These commands have had a variable arity since Redis 7.2. */
-const GAINED_OPTION: ReadonlySet<string> = new Set(['zrank', 'zrevrank']);
 
 /** Redis's texts for these start with the O(1) of finding the key, which would mislead if it stood alone. */
 const OWN_COMPLEXITY: ReadonlyMap<string, string> = new Map([

@@ -20,11 +20,6 @@ const SCAN: Rule = {
   allows: (torc, redis, sent) => scanStep(2).allows(withPlainScores(torc), withPlainScores(redis), sent),
 };
 
-const EXTRA_ARGUMENT: Rule = {
-  why: 'a third argument other than `WITHSCORE` is a syntax error, as in Redis 7.2',
-  allows: (torc, redis, sent) => sent.length === 4 && torc.text === 'ERR syntax error' && redis.kind === '-',
-};
-
 function withPlainScores(reply: ReplyTree): ReplyTree {
   const [cursor, page] = reply.parts;
   if (cursor === undefined || page === undefined) return reply;
@@ -118,8 +113,6 @@ export const SORTED_SET: Suite = {
   },
   rules: {
     ...Object.fromEntries(RETURN_STORED_SCORES.split(' ').map((name) => [name, ZERO_SIGN])),
-    zrank: EXTRA_ARGUMENT,
-    zrevrank: EXTRA_ARGUMENT,
     zscan: SCAN,
     zrandmember: sameShape('the result is random'),
   },
