@@ -1,6 +1,6 @@
 /**
  * `npm run test:deep`: the longest test run. It first runs every step of `npm test` with a fresh random seed, including
- * the steps that are too slow for CI. It then runs further checks, two at a time, including:
+ * the whole deep tier. It then runs further checks, two at a time, including:
  * - Cluster simulations with 300 fresh seeds.
  * - The crash recovery test, with more crash points.
  * - The search for each deliberately planted bug, with more runs.
@@ -49,7 +49,9 @@ function step(name: string, about: string, file: string, args: readonly string[]
       timeoutMs: STEP_LIMIT_MS,
       env: { TORC_SEED: String(first) },
     });
-    return { ok: code === 0, output };
+    // As in the gate, a skip in CI would go unnoticed.
+    const skipFails = process.env['CI'] === 'true' && output.startsWith('skipped:');
+    return { ok: code === 0 && !skipFails, output };
   };
   return { name, about, needs: [], run };
 }

@@ -4,14 +4,17 @@
  */
 import { parseArgs } from 'node:util';
 import { stopAll } from './command.ts';
+import { InvalidPart, PART_COUNT, parsePart } from './rotation.ts';
 import { schedule, type Finished } from './schedule.ts';
 import { select, UnknownStep, upToTier, type Step } from './step.ts';
-import { steps } from './steps.ts';
+import { deepTier, type DeepTier, stepsWith } from './steps.ts';
 import { emptyTally, sum, summaryLine, type Tally } from './tally.ts';
 
 const help = `npm test                        run the short steps
-npm test -- --long              also run the long steps, as CI does (several minutes more)
-npm test -- --deep              also run the steps that are too slow for CI
+npm test -- --long              also run the long steps (about half an hour)
+npm test -- --deep              also run the long and the deep steps
+npm test -- --deep-part N       like --deep, with only part N of ${PART_COUNT} of the deep steps, as CI does;
+                                a commit's hash in place of N chooses the part of that commit
 npm test -- --only tests,types  run only these steps and their prerequisites
 npm test -- --verbose           also print the output of steps that passed
 npm test -- --list              list the steps
@@ -25,12 +28,17 @@ async function main(): Promise<number> {
       only: { type: 'string' },
       long: { type: 'boolean', default: false },
       deep: { type: 'boolean', default: false },
+      'deep-part': { type: 'string' },
       list: { type: 'boolean', default: false },
       verbose: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
     },
   });
   if (values.help) return print(help);
+  const part = values['deep-part'] === undefined ? undefined : parsePart(values['deep-part']);
+  const deep = deepTier(part);
+  const steps = stepsWith(deep);
+  if (part !== undefined) print(describePart(part, deep));
   if (values.list) {
     const lines = steps.map(
       ({ name, about, tier }) => `${name.padEnd(13)}${about}${tier ? ` (--${tier})` : ''}
@@ -38,13 +46,19 @@ async function main(): Promise<number> {
     );
     return print(lines.join(''));
   }
-  const tier = values.deep ? 'deep' : values.long ? 'long' : 'short';
+  const tier = values.deep || part !== undefined ? 'deep' : values.long ? 'long' : 'short';
   // In the longer test tiers, randomized tests run four times as many rounds by default.
   if (tier !== 'short') process.env['TORC_ROUNDS'] ??= '4';
   // A fixed seed, so that a failure is due to the change being tested. `test:deep` uses a fresh seed.
   process.env['TORC_SEED'] ??= '1';
   const chosen = values.only === undefined ? upToTier(steps, tier) : select(steps, values.only.split(','));
   return runGate(chosen, values.verbose);
+}
+
+function describePart(part: number, { files, seeds: { first, count } }: DeepTier): string {
+  const repeat = `npm test -- --deep-part ${part} --only deep`;
+  const lines = [`seeds ${first} to ${first + count - 1}`, ...files].map((line) => `  ${line}\n`);
+  return `part ${part} of ${PART_COUNT} of the deep tier (\`${repeat}\` repeats it):\n${lines.join('')}`;
 }
 
 async function runGate(chosen: readonly Step[], verbose: boolean): Promise<number> {
@@ -92,7 +106,7 @@ function print(text: string): number {
 try {
   process.exitCode = await main();
 } catch (error) {
-  const usage = error instanceof UnknownStep || (error instanceof TypeError && 'code' in error);
+  const usage = error instanceof UnknownStep || error instanceof InvalidPart || (error instanceof TypeError && 'code' in error);
   if (!usage) throw error;
   process.stderr.write(`${error.message}\n${help}`);
   process.exitCode = 2;

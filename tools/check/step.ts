@@ -9,7 +9,10 @@ export interface StepResult {
   readonly tally?: Tally;
 }
 
-/** The step tiers by duration. `npm test` runs `short`, CI also runs `long`, and `npm run test:deep` runs all three. */
+/**
+ * The step tiers. `npm test` runs `short`, CI also runs `long` and a part of `deep`, and `npm run test:deep` runs all
+ * three.
+ */
 const TIERS = ['short', 'long', 'deep'] as const;
 export type Tier = (typeof TIERS)[number];
 

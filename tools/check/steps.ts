@@ -7,6 +7,7 @@ import { binFolder } from '../root.ts';
 import { layers } from '../layers/table.ts';
 import { runCommand } from './command.ts';
 import { needsOwnProcess } from './own-process.ts';
+import { filesOfPart, type SeedRange, seedsOfPart } from './rotation.ts';
 import { runTests, type TestGroup } from './test-run.ts';
 import { runSmoke } from '../smoke/step.ts';
 import { filesUnder, packageNames } from '../source/files.ts';
@@ -21,7 +22,9 @@ const stepLimitMs = 3_600_000;
  */
 const ALONE = 'packages/cli/test/autoscale/demo.long.test.ts';
 
-export const steps: readonly Step[] = [
+const DEEP_SEEDS: SeedRange = { first: 16, count: 55 };
+
+const STEPS_OF_EVERY_CI_RUN: readonly Step[] = [
   command('build', 'tsc -b: types of the sources, and dist', 'tsc', ['-b', '--pretty', 'false']),
   tests('tests:pure', 'packages without I/O, and the tools', [], () => pureTests('short')),
   tests('tests:shell', 'server, cli, package: tests that start processes', ['build'], () => shellTests('short')),
@@ -34,8 +37,8 @@ export const steps: readonly Step[] = [
   long(tests('long:shell', 'long tests with I/O', ['build'], () => shellTests('long'))),
   long(script('corpus', 'replay of every simulated run that ever failed', 'tools/corpus.ts')),
   long(script('crash', 'crash enumeration and bit flips', 'tools/crash.ts')),
-  seeds('sim', 1, 1),
-  long(seeds('long:sim', 2, 14)),
+  seeds('sim', { first: 1, count: 1 }),
+  long(seeds('long:sim', { first: 2, count: 14 })),
   long(script('bugs', 'planted bugs are caught', 'tools/bugs.ts', ['--known'])),
   command('types', 'types of tests, tools and examples', 'tsc', ['-p', 'tsconfig.test.json', '--pretty', 'false']),
   script('tidy', 'style rules and layering', 'tools/tidy/main.ts'),
@@ -46,9 +49,28 @@ export const steps: readonly Step[] = [
   ]),
   { name: 'smoke', about: "built output on the machine's own Node", needs: ['build'], run: runSmoke },
   alone(long(tests('long:alone', 'the demonstration of autoscaling', ['build'], () => inOwnProcesses([ALONE])))),
-  deep(seeds('deep:sim', 16, 55)),
-  alone(deep(tests('deep:shell', 'the slowest tests with processes', ['build'], deepTests))),
 ];
+
+export interface DeepTier {
+  readonly files: readonly string[];
+  readonly seeds: SeedRange;
+}
+
+/** Returns the test files and seeds of the deep tier, or of one of its parts. */
+export function deepTier(part?: number): DeepTier {
+  const files = [...shellFiles('deep'), ...pureFiles('deep')];
+  if (part === undefined) return { files, seeds: DEEP_SEEDS };
+  return { files: filesOfPart(files, part), seeds: seedsOfPart(DEEP_SEEDS, part) };
+}
+
+/** Returns all steps. Those of the deep tier run the given files and seeds. */
+export function stepsWith({ files, seeds: range }: DeepTier): readonly Step[] {
+  return [
+    ...STEPS_OF_EVERY_CI_RUN,
+    deep(seeds('deep:sim', range)),
+    alone(deep(tests('deep:shell', 'the slowest tests with processes', ['build'], () => inOwnProcesses(files)))),
+  ];
+}
 
 function long(step: Step): Step {
   return { ...step, tier: 'long' };
@@ -78,7 +100,7 @@ function script(name: string, about: string, file: string, args: readonly string
  * Returns a step that simulates clusters with `count` consecutive seeds. The seeds are fixed, so that a new failure can
  * only come from a code change. `test:deep` and `sim:soak` use fresh seeds instead.
  */
-function seeds(name: string, first: number, count: number): Step {
+function seeds(name: string, { first, count }: SeedRange): Step {
   const args = ['--seed', String(first), '--seeds', String(count), '--jobs', '2'];
   return script(name, `whole clusters under faults, seeds ${first} to ${first + count - 1}`, 'tools/sim.ts', args);
 }
@@ -104,10 +126,6 @@ function shellTests(tier: Tier): TestGroup {
 function innerTests(): TestGroup {
   const files = shellFiles('short').filter((file) => !needsOwnProcess(file));
   return { isolation: 'none', files, timeoutMs: stepLimitMs };
-}
-
-function deepTests(): TestGroup {
-  return inOwnProcesses([...shellFiles('deep'), ...pureFiles('deep')]);
 }
 
 function inOwnProcesses(files: readonly string[]): TestGroup {

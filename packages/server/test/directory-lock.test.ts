@@ -12,6 +12,7 @@ import { test, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { DiskError } from '@torc/base/errors';
 import { DirectoryLock } from '../src/directory/directory-lock.ts';
+import { thisProcess } from '../src/directory/lock-holder.ts';
 
 const HOLDER = fileURLToPath(new URL('./fixtures/lock-holder.ts', import.meta.url));
 
@@ -93,19 +94,26 @@ test('a pid that was given to another process is not its old holder', {
   skip: process.platform !== 'linux' && 'it needs Linux',
 }, async (context) => {
   const directory = directoryFor(context);
-  writeFileSync(join(directory, 'LOCK'), JSON.stringify({ pid: process.pid, startTime: '1', bootId: 'b', nonce: 'n' }));
-  (await DirectoryLock.acquire(directory)).release();
+  const path = join(directory, 'LOCK');
+  const { beat, ...withoutBeat } = thisProcess('n');
+  // Earlier releases write no heartbeat. Only the start time differs between the live holder and the dead one.
+  for (const holder of [{ ...withoutBeat, beat }, withoutBeat]) {
+    writeFileSync(path, JSON.stringify(holder));
+    assert.match((await refusal(directory)).message, new RegExp(`is in use by process ${process.pid}`));
+    writeFileSync(path, JSON.stringify({ ...holder, startTime: '1' }));
+    (await DirectoryLock.acquire(directory)).release();
+  }
 });
 
 test('a lock from before a restart of the machine is stale', {
   skip: process.platform !== 'linux' && 'it needs Linux',
 }, async (context) => {
   const directory = directoryFor(context);
-  await DirectoryLock.acquire(directory);
-  const path = join(directory, 'LOCK');
-  const holder = JSON.parse(readFileSync(path, 'utf8')) as Record<string, unknown>;
-  writeFileSync(path, JSON.stringify({ ...holder, bootId: 'an earlier one' }));
-  (await DirectoryLock.acquire(directory)).release();
+  const { beat, ...withoutBeat } = thisProcess('n');
+  for (const holder of [{ ...withoutBeat, beat }, withoutBeat]) {
+    writeFileSync(join(directory, 'LOCK'), JSON.stringify({ ...holder, bootId: 'an earlier one' }));
+    (await DirectoryLock.acquire(directory)).release();
+  }
 });
 
 test('a lock that power loss has emptied or torn, and a stale guard, stop nobody', async (context) => {
