@@ -175,7 +175,8 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           # A rollout deletes its first pod even while another is down. This hook keeps the node running until every
-          # partition has a majority without it. A node that does not respond is stopped immediately.
+          # partition has a majority without it. It ends early only if nothing listens on the port: a request that
+          # fails in another way says nothing about the ring, and is repeated.
           lifecycle:
             preStop:
               exec:
@@ -185,10 +186,15 @@ spec:
                   - --eval
                   - |
                     for (;;) {
-                      const signal = AbortSignal.timeout(30_000);
-                      const answer = await fetch('http://127.0.0.1:9464/can-stop', { signal }).catch(() => {});
-                      if (answer?.status !== 503) break;
-                      console.log(await answer.text());
+                      try {
+                        const signal = AbortSignal.timeout(30_000);
+                        const answer = await fetch('http://127.0.0.1:9464/can-stop', { signal });
+                        if (answer.ok) break;
+                        console.log(await answer.text());
+                      } catch (error) {
+                        if (error.cause?.code === 'ECONNREFUSED') break;
+                        console.log(`no answer from the node: ${error.cause ?? error}`);
+                      }
                       await new Promise((resolve) => setTimeout(resolve, 2000));
                     }
           # TORC_MEMORY, plus headroom for the Node.js runtime and client buffers.

@@ -10,13 +10,15 @@ import type { AddressInfo } from 'node:net';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import type { RolloutStatus } from '@torc/node/admin/rollout';
 import { listen } from '../net/listen.ts';
+import { ConnectionLimit } from './connection-limit.ts';
 import { MetricsPortError } from './metrics-port-error.ts';
 import { isReady, type Observed } from './observation.ts';
 import { CONTENT_TYPE, renderPage } from './page.ts';
 
-/** Maximum number of open HTTP connections. Published in `docs/reference/limits.md`. */
-const MAX_CONNECTIONS = 32;
+/** Time to receive a request. Published in `docs/reference/limits.md`. */
 const REQUEST_MS = 5000;
+/** Interval between checks for requests that arrive too slowly. The default of Node.js is 30 s. */
+const TIMEOUT_CHECK_MS = 1000;
 const HEADER_BYTES = 8 * 1024;
 const FRESH_MS = 100;
 
@@ -48,11 +50,20 @@ export class MetricsServer {
   /** Starts listening. Port 0 picks a free port. */
   static async open(host: string, port: number, observed: Observed): Promise<MetricsServer> {
     const sources = { observed, page: cachedPage(observed), rollout: new RolloutProbes(observed) };
+    const limit = new ConnectionLimit();
     const server = createServer(
-      { maxHeaderSize: HEADER_BYTES, headersTimeout: REQUEST_MS, requestTimeout: REQUEST_MS },
-      (request, response) => void answer(request, response, sources),
+      {
+        maxHeaderSize: HEADER_BYTES,
+        headersTimeout: REQUEST_MS,
+        requestTimeout: REQUEST_MS,
+        connectionsCheckingInterval: TIMEOUT_CHECK_MS,
+      },
+      (request, response) => void limit.during(request.socket, () => answer(request, response, sources)),
     );
-    server.maxConnections = MAX_CONNECTIONS;
+    server.on('connection', (socket) => {
+      limit.add(socket);
+      socket.once('close', () => limit.remove(socket));
+    });
     await listen(server, host, port).catch((error: unknown) => {
       throw new MetricsPortError(port, error as Error);
     });
