@@ -130,8 +130,9 @@ export class DevCluster {
 
   #showLate(): void {
     if (this.#isShown) return;
+    // Scripts search both output streams for the words of the ready line, so this notice must not quote them.
     process.stderr.write(
-      'torc: the nodes are still connecting to each other: wait for the line "torc cluster ready"\n',
+      'torc: the nodes are still connecting to each other: writes may fail until they are connected\n',
     );
     this.#show();
   }

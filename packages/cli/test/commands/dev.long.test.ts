@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { DirectoryLock } from '@torc/server/directory/directory-lock';
 import { logName } from '@torc/storage/commit-log/names';
 import { freeRow } from '@torc/testkit/processes/free-ports';
 
@@ -29,8 +30,8 @@ interface Dev {
 }
 
 /** Starts `torc dev` and waits until its output matches `wanted`. */
-async function dev(port: number, wanted = /^torc cluster ready/m): Promise<Dev> {
-  const args = ['--conditions=torc-src', 'packages/cli/src/main.ts', 'dev', '--port', String(port), '--data', folder];
+async function dev(port: number, wanted = /^torc cluster ready/m, data = folder): Promise<Dev> {
+  const args = ['--conditions=torc-src', 'packages/cli/src/main.ts', 'dev', '--port', String(port), '--data', data];
   const child = spawn(process.execPath, args, { cwd: checkout, stdio: ['ignore', 'pipe', 'pipe'] });
   started.push(child);
   const running: Dev = { child, output: '' };
@@ -125,6 +126,18 @@ test('three nodes start, serve as one, stop on SIGTERM, and stop when their pare
     ['n1', 'n3'].every((node) => !existsSync(join(folder, node, 'LOCK'))),
     'each stopped cleanly',
   );
+});
+
+test('the notice of a slow start does not contain the words that scripts wait for', async (context) => {
+  const data = join(folder, 'slow');
+  // `torc dev` takes this process for n3, so the other nodes never reach that member.
+  const lock = await DirectoryLock.acquire(join(data, 'n3'));
+  context.after(() => lock.release());
+  const slow = await dev(await freeRow(NODES.length), /still connecting.*\n/, data);
+  slow.child.kill('SIGTERM');
+  await once(slow.child, 'exit');
+  assert.doesNotMatch(slow.output, /cluster ready/);
+  assert.doesNotMatch(slow.output, /still connecting.*ready/);
 });
 
 /** Checks `torc status` and `torc ring`, first on a healthy ring and then with one node killed. */
