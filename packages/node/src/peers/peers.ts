@@ -125,9 +125,13 @@ export class Peers {
   }
 
   links(): readonly LinkFigures[] {
-    return Array.from(this.#links.values(), ({ actor, isOpen, connection, waiting }) => {
-      return { actor, isOpen, queuedBytes: connection?.queuedBytes ?? 0, waiting: waiting.size };
-    });
+    return Array.from(this.#links.values(), ({ actor, isOpen, connection, bulk, waiting }) => ({
+      actor,
+      isOpen,
+      queuedBytes: connection?.queuedBytes ?? 0,
+      bulkQueuedBytes: bulk?.queuedBytes ?? 0,
+      waiting: waiting.size,
+    }));
   }
 
   /** Sends a request. Resolves to the reply or the reason why there is none, and never rejects. */
@@ -194,6 +198,7 @@ export class Peers {
       drained: ignore,
       closed,
     });
+    link.bulk = connection;
     return connection;
   }
 
@@ -511,6 +516,8 @@ interface Link {
   readonly actor: number;
   readonly address: string;
   connection: Connection | undefined;
+  /** The latest result of `connectBulk`, for statistics. A closed connection has no queue. */
+  bulk?: Connection;
   isOpen: boolean;
   /**
    * Whether to send the peer a heartbeat in the next heartbeat round. Set when a message is sent to the peer, or when
@@ -526,6 +533,7 @@ export interface LinkFigures {
   readonly actor: number;
   readonly isOpen: boolean;
   readonly queuedBytes: number;
+  readonly bulkQueuedBytes: number;
   /** Requests that have no reply yet. */
   readonly waiting: number;
 }

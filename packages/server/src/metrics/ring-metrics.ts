@@ -169,12 +169,12 @@ export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
     read: ({ exchanges }) => withZeros(EXCHANGE_ENDS, exchanges).map(([outcome, count]) => [{ outcome }, count]),
   },
   torc_ring_peer_queue_bytes: {
-    help: 'Bytes queued for sending to a member; the limit is 64 MiB. All traffic is reported with connection="urgent"; the series with connection="bulk" is unused and always 0.',
+    help: 'Bytes queued for sending to a member. bulk: pub/sub messages, which are dropped above 32 MiB; urgent: all other traffic, with a limit of 64 MiB.',
     labels: ['member', 'connection'],
     read: ({ links, nameOf }) =>
-      links.flatMap(({ actor, queuedBytes }) => [
+      links.flatMap(({ actor, queuedBytes, bulkQueuedBytes }) => [
         [{ member: nameOf(actor), connection: 'urgent' }, queuedBytes],
-        [{ member: nameOf(actor), connection: 'bulk' }, 0],
+        [{ member: nameOf(actor), connection: 'bulk' }, bulkQueuedBytes],
       ]),
   },
   torc_ring_peer_requests_waiting: {

@@ -214,7 +214,7 @@ class FakeRing implements WatchedRing {
         { ...member, node: 'n1', actor: 1, isUp: true, fillingSeats: this.fillingSeats },
         { ...member, node: 'n2', actor: 2, isUp: this.isUp },
       ],
-      links: [{ actor: 2, isOpen: this.isOpen, queuedBytes: 0, waiting: 0 }],
+      links: [{ actor: 2, isOpen: this.isOpen, queuedBytes: 0, bulkQueuedBytes: 0, waiting: 0 }],
       gossip: { denials: 0 },
       moves: { displaced: {} },
       changes: [],

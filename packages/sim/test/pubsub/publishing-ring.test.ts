@@ -146,4 +146,6 @@ test('the queue for a stalled peer is bounded, and the other peer gets every mes
   assert.equal(subscriber.received.length, 401);
   // The queue holds 32 MiB, and the simulated socket buffers another one.
   assert.equal(Math.round(((400 - broker.counts.droppedForPeers) * 100_000) / 2 ** 20), 33);
+  const queuedMiB = first.running.peers.links().map(({ bulkQueuedBytes }) => Math.round(bulkQueuedBytes / 2 ** 20));
+  assert.deepEqual(queuedMiB, [0, 32]);
 });
