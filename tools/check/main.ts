@@ -106,7 +106,8 @@ function print(text: string): number {
 try {
   process.exitCode = await main();
 } catch (error) {
-  const usage = error instanceof UnknownStep || error instanceof InvalidPart || (error instanceof TypeError && 'code' in error);
+  const usage =
+    error instanceof UnknownStep || error instanceof InvalidPart || (error instanceof TypeError && 'code' in error);
   if (!usage) throw error;
   process.stderr.write(`${error.message}\n${help}`);
   process.exitCode = 2;

@@ -34,6 +34,11 @@ export class Caller {
     return this.#isCurrent() ? this.#connection.signal : AbortSignal.abort();
   }
 
+  /** Whether the request's credentials are still valid. A response that goes on indefinitely must keep checking. */
+  get isAuthenticated(): boolean {
+    return this.#connection.login.stillAccepts(this.#outgoing.req.headers.authorization);
+  }
+
   /** Whether the user's current rights allow the command in database 0. Nothing is run or logged. */
   may(args: Args): boolean {
     const { info, session } = this.#connection;

@@ -1,5 +1,6 @@
 /** One request and its response. Routes receive it as `c.env`. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { requirePlainBody, requireUtf8 } from './body-headers.ts';
 import { Caller } from './caller.ts';
 import type { HttpConnection } from './http-connection.ts';
 import { HttpError } from './http-error.ts';
@@ -41,8 +42,18 @@ export class Exchange {
     return new Caller(this.#connection, this.outgoing, session.account.name);
   }
 
-  /** Reads the body. Authenticate first, so that strangers cannot make the node buffer it. */
-  body(): Promise<Buffer> {
+  /**
+   * Reads the body. Authenticate first, so that strangers cannot make the node buffer it. Rejects with an `HttpError`.
+   */
+  async body(): Promise<Buffer> {
+    requirePlainBody(this.incoming.headers);
     return this.#connection.body(this.incoming);
+  }
+
+  /** Like `body`, for JSON. */
+  async jsonBody(): Promise<Buffer> {
+    const body = await this.body();
+    requireUtf8(this.incoming.headers, body);
+    return body;
   }
 }

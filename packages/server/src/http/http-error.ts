@@ -20,6 +20,8 @@ export const STATUS_OF_CODE = {
   BUSYKEY: 409,
   PRECONDITION: 412,
   TOOLARGE: 413,
+  ENCODING: 415,
+  MEDIATYPE: 415,
   LEVEL: 422,
   MISMATCH: 422,
   HEADERS: 431,
@@ -27,6 +29,7 @@ export const STATUS_OF_CODE = {
   DAMAGED: 500,
   IOERR: 500,
   STOPPED: 500,
+  NOTIMPLEMENTED: 501,
   UNAVAILABLE: 503,
   TIMEOUT: 503,
   OVERLOADED: 503,
@@ -39,6 +42,9 @@ export const STATUS_OF_CODE = {
 export type ErrorCode = keyof typeof STATUS_OF_CODE;
 
 const STATUSES: ReadonlyMap<string, number> = new Map(Object.entries(STATUS_OF_CODE));
+
+/** RESP has no code for data that exceeds a size limit, and a leader's refusal arrives only as its reply. */
+const SIZE_REFUSAL = /^ERR ((?:(?:key|value|element) too long|(?:command|transaction) too large)\b.*)$/s;
 
 /** The JSON form of all errors. `error` begins with the code, as the text of a RESP error does. */
 export interface ErrorFields {
@@ -56,8 +62,11 @@ export class HttpError extends Error {
   }
 
   static from(reply: ErrorReply): HttpError {
+    const fields = errorFields(reply);
+    const excess = SIZE_REFUSAL.exec(fields.error)?.[1];
+    if (excess !== undefined) return new HttpError('TOOLARGE', excess);
     const error = new HttpError('ERR', '');
-    ({ error: error.message, code: error.#code } = errorFields(reply));
+    ({ error: error.message, code: error.#code } = fields);
     return error;
   }
 

@@ -45,6 +45,14 @@ export class Login {
     return undefined;
   }
 
+  /** Whether a header that `apply` has accepted would still be accepted. Nothing is changed or recorded. */
+  stillAccepts(authorization: string | undefined): boolean {
+    const { users } = this.#access;
+    if (authorization === undefined) return users.default.user.isOn && users.default.user.isNopass;
+    const { name, password } = credentialsOf(authorization);
+    return users.authenticate(name, password) !== undefined;
+  }
+
   #isAccepted(header: Buffer): boolean {
     const accepted = this.#accepted;
     if (accepted === undefined || accepted.user !== this.#session.account?.user) return false;

@@ -48,9 +48,10 @@ function errorHeaders(error: HttpError, body: string): HeaderFields {
   return { ...SAFE_HEADERS, ...adviceFor(error), 'content-type': 'application/json', 'content-length': length };
 }
 
-function adviceFor({ status, message }: HttpError): HeaderFields {
+function adviceFor({ status, code, message }: HttpError): HeaderFields {
   // Basic is accepted but not offered, because browsers would show their own prompt and then keep the password.
   if (status === 401) return { 'www-authenticate': 'Bearer realm="torc"' };
+  if (code === 'ENCODING') return { 'accept-encoding': 'identity' };
   if (status !== 503) return {};
   const delayMs = Number(/ retry-after-ms=(\d{1,9})/.exec(message)?.[1] ?? 0);
   return { 'retry-after': String(Math.max(1, Math.ceil(delayMs / 1000))) };

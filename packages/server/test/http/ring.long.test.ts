@@ -250,7 +250,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
 
   for (const responseEncoding of [false, 'base64'] as const) {
     test(`@upstash/redis works with the response encoding ${responseEncoding}`, async () => {
-      const redis = new Redis({ url: urlOf(3), token: 'any', responseEncoding, retry: false });
+      const redis = new Redis({ url: urlOf(3), token: 'any', responseEncoding, retry: { retries: 0 } });
       const key = (name: string): string => `{${responseEncoding}}${name}`;
       const user = { name: 'Zoë 😀', tags: ['a'], age: 41 };
       assert.equal(await redis.set(key('user'), user, { ex: 600 }), 'OK');

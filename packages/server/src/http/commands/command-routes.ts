@@ -117,7 +117,7 @@ async function run(exchange: Exchange, form: Form, table: CommandTable): Promise
   const [, first, db = ''] = exchange.path.split('/');
   const scope = { ...(first === 'db' && validate(PARAMS, { db })), ...parseQuery(QUERY, exchange.query) };
   const encoding = encodingOf(exchange.incoming.headers['upstash-encoding']);
-  const commands = form.parse(await exchange.body());
+  const commands = form.parse(await exchange.jsonBody());
   for (const args of commands) requireStateless(table, args);
   return jsonResponse(await form.run(caller, commands, scope, encoding));
 }

@@ -1,4 +1,4 @@
-/** Sends the feed to one page as server-sent events. The user's rights are looked up again for each event. */
+/** Sends the feed to one page as server-sent events. The credentials and rights are checked again for each event. */
 import type { ServerResponse } from 'node:http';
 import type { Rights } from '@torc/commands/acl/rights';
 import type { Update } from '@torc/dashboard/model';
@@ -23,8 +23,9 @@ export function streamFeed(feed: Feed, info: ServerInfo, caller: Caller, outgoin
   let sentUntilMs = 0;
   const viewer: Viewer = ({ overview, details }) => {
     const rights = rightsOf(info, caller);
+    if (rights === undefined) return end();
     // A slow reader misses events instead of making the node queue them. Each event contains the whole state.
-    if (rights === undefined || outgoing.writableNeedDrain) return;
+    if (outgoing.writableNeedDrain) return;
     const databases = info.node.buckets.map(({ db }) => db);
     const snapshot = rights.allows('torc.status') ? { ...overview, ...activityFor(rights, details, databases) } : null;
     const samples = snapshot === null ? [] : feed.history.since(sentUntilMs);
@@ -42,7 +43,7 @@ export function streamFeed(feed: Feed, info: ServerInfo, caller: Caller, outgoin
   feed.add(viewer);
 }
 
-/** Returns `undefined` if the user has been deleted. */
-export function rightsOf({ access }: ServerInfo, { user }: Caller): Rights | undefined {
-  return access.users.find(user)?.rights;
+/** Returns `undefined` if the user has been deleted or disabled, or no longer has the request's password. */
+export function rightsOf({ access }: ServerInfo, caller: Caller): Rights | undefined {
+  return caller.isAuthenticated ? access.users.find(caller.user)?.rights : undefined;
 }

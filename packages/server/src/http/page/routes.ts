@@ -52,9 +52,9 @@ export function mountPage(app: HttpApp, { info, closing }: HttpContext): void {
   ): void => {
     app.post(path, async ({ env }) => {
       const caller = await env.authenticate();
-      const body = parsed(schema, await env.body());
+      const body = parsed(schema, await env.jsonBody());
       const rights = rightsOf(info, caller);
-      if (rights === undefined) throw new HttpError('NOAUTH', 'the user has been deleted: sign in again');
+      if (rights === undefined) throw new HttpError('NOAUTH', 'the credentials are no longer valid: sign in again');
       return jsonResponse(JSON.stringify(await answer(caller, rights, body)));
     });
   };

@@ -160,6 +160,28 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     await ann.ended;
   });
 
+  for (const [change, rules] of Object.entries({ 'is disabled': ['off'], 'gets another password': ['<pw', '>new'] })) {
+    test(`the feed ends when its user ${change}`, { timeout: 60_000 }, async () => {
+      await client.command('ACL', 'SETUSER', 'bob', 'reset', 'on', '>pw', '+@all');
+      using feed = await PageFeed.open(url, 'bob:pw');
+      await client.command('ACL', 'SETUSER', 'bob', '>second');
+      await feed.next('a snapshot while the password is still valid');
+      await client.command('ACL', 'SETUSER', 'bob', ...rules);
+      await feed.ended;
+      await assert.rejects(PageFeed.open(url, 'bob:pw'), /^Error: 401 /);
+    });
+  }
+
+  test('a feed without credentials ends when the default user gets a password', {
+    timeout: 60_000,
+  }, async (context) => {
+    context.after(() => client.command('ACL', 'SETUSER', 'default', 'nopass'));
+    using feed = await PageFeed.open(url);
+    await client.command('ACL', 'SETUSER', 'default', '>pw');
+    await feed.ended;
+    await assert.rejects(PageFeed.open(url), /^Error: 401 /);
+  });
+
   test('viewers share one poll, their number is limited, and they do not delay a stop', async () => {
     const open = (): Promise<PageFeed> =>
       until('a free place', 60_000, () => PageFeed.open(url).catch(() => undefined));
