@@ -35,7 +35,7 @@ spec:
             seccompProfile: { type: RuntimeDefault }
           containers:
             - name: backup
-              image: registry.example.com/torc:0.1.0
+              image: registry.example.com/torc:0.3.0
               command:
                 - sh
                 - -ec

@@ -124,7 +124,7 @@ spec:
       containers:
         - name: torc
           # Build packaging/docker/Dockerfile, and push it to your own registry.
-          image: registry.example.com/torc:0.1.0
+          image: registry.example.com/torc:0.3.0
           env:
             - name: TORC_NODE
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

@@ -57,6 +57,19 @@ test('version 4 is read and written as its fixture has it', () => {
   assert.deepEqual(encodeTopology(withClosure(ringOf(4), { databases: [0, 2], owner: 'a' })), bytes);
 });
 
+for (const [fixture, formatNumber, before] of [
+  ['topology-5', 5, ringOf(4)],
+  ['topology-5-sharded', 2, shardedRing(4)],
+] as const) {
+  test(`version 5 with format number ${formatNumber} is read and written as release 0.2 wrote it`, () => {
+    const bytes = new Uint8Array(readFileSync(new URL(`../fixtures/${fixture}`, import.meta.url)));
+    const topology: Topology = { ...before, allowsCollections: true };
+    const read = decodeTopology(bytes);
+    assert.deepEqual([bytes[8], read.formatNumber, read], [5, formatNumber, topology]);
+    assert.deepEqual(encodeTopology(topology), bytes);
+  });
+}
+
 test('allowing collections changes only the version, whatever the format', () => {
   for (const before of [shardedRing(3), ringOf(3)]) {
     const after: Topology = { ...before, allowsCollections: true };

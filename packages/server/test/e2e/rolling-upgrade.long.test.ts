@@ -1,7 +1,8 @@
 /**
- * Upgrades a ring from release 1dd33f72 node by node, under both workloads of the fault-injection tests. They cover
- * writes, deletes, counters, contexts, expiry and MULTI. No acknowledged write may be lost, and the histories of
- * ordered commands must be linearizable. TORC_SEED=N repeats the commands.
+ * Upgrades rings of releases 0.1 and 0.2 node by node, under the workloads of the fault-injection tests. They cover
+ * writes, deletes, counters, contexts, expiry and MULTI, and from 0.2 on also lists, blocking commands and scripts. No
+ * acknowledged write may be lost, and the histories of ordered commands must be linearizable. TORC_SEED=N repeats the
+ * commands.
  */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
@@ -16,6 +17,7 @@ import { isViolation } from '@torc/testkit/nemesis/key-history';
 import { NemesisLoad, SIBLINGS_DB } from '@torc/testkit/nemesis/load';
 import { leaderMix, strictMix } from '@torc/testkit/nemesis/mixes';
 import { judgeHistories, OrderedLoad } from '@torc/testkit/nemesis/ordered-load';
+import { QueueLoad } from '@torc/testkit/nemesis/queue-load';
 import { torcOnly } from '@torc/testkit/processes/launch';
 import { installRelease } from '@torc/testkit/processes/release';
 import { Place } from '@torc/testkit/processes/running-torc';
@@ -23,7 +25,10 @@ import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { joined, statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
-const release = installRelease('1dd33f72');
+const RELEASES = [
+  { name: '0.1', commit: '1dd33f72', hasOnlyStrings: true },
+  { name: '0.2', commit: 'd78ca06f', hasOnlyStrings: false },
+];
 const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 
 const CLIENTS = 6;
@@ -41,9 +46,10 @@ class Loads implements AsyncDisposable {
   readonly #random = new SimRandom(seed);
   readonly #plain: NemesisLoad;
   readonly #ordered = new OrderedLoad();
+  readonly #queues: QueueLoad | undefined;
   readonly #callers: NemesisClient[] = [];
 
-  constructor(ports: readonly number[]) {
+  constructor(ports: readonly number[], hasQueues: boolean) {
     this.#ports = ports;
     const random = this.#random.fork('plain');
     this.#plain = new NemesisLoad({ ports, random, clients: CLIENTS, thinkMs: THINK_MS, reordersHints: false });
@@ -52,17 +58,25 @@ class Loads implements AsyncDisposable {
       const caller = this.#caller(n % 2 === 0);
       this.#ordered.add(caller, caller.isStrict ? strictMix : leaderMix, this.#random.fork(`calls ${n}`), THINK_MS);
     }
+    this.#queues = hasQueues ? new QueueLoad() : undefined;
+    for (let n = 0; n < CLIENTS / 2; n += 1) {
+      this.#queues?.add(this.#caller(n % 2 === 0), this.#random.fork(`jobs ${n}`), THINK_MS);
+    }
   }
 
   async runStage(): Promise<void> {
-    const counts = (): number[] => [this.#plain.count('write strict answered'), this.#ordered.acknowledgedWrites];
+    const counts = (): number[] => [
+      this.#plain.count('write strict answered'),
+      this.#ordered.acknowledgedWrites,
+      ...(this.#queues === undefined ? [] : [this.#queues.totals.pushed + this.#queues.totals.taken]),
+    ];
     const wanted = counts().map((count) => count + WRITES_PER_STAGE);
     const isEnough = (): boolean => counts().every((count, at) => count >= (wanted[at] ?? 0));
     await until('enough writes are acknowledged', TIMEOUT_MS, () => isEnough() || undefined);
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.#plain.finish(), this.#ordered.finish()]);
+    await Promise.all([this.#plain.finish(), this.#ordered.finish(), this.#queues?.finish()]);
   }
 
   /** Reads every key, and checks all results that the clients have observed. */
@@ -70,7 +84,8 @@ class Loads implements AsyncDisposable {
     const [plain, ordered] = [this.#plain, this.#ordered];
     await judgeKeys(this.#ports, plain);
     const disorders = await judgeHistories(ordered.histories, this.#caller(true));
-    const wrong = [...plain.violations.filter(isViolation), ...plain.complaints, ...disorders];
+    const jobs = (await this.#queues?.judge(this.#caller(true))) ?? [];
+    const wrong = [...plain.violations.filter(isViolation), ...plain.complaints, ...disorders, ...jobs];
     assert.deepEqual(wrong.slice(0, 10), [], `TORC_SEED=${seed}`);
     for (const name of ['INCR', 'GETDEL', 'MULTI']) assert.ok((ordered.answered.get(name) ?? 0) >= 50, name);
     assert.ok(plain.expiring >= 50, `only ${plain.expiring} values with an expiry were written`);
@@ -88,10 +103,10 @@ class Loads implements AsyncDisposable {
   }
 }
 
-/** The old release has no command ROLE. */
+/** Both old releases report the version 0.1.0. */
 async function isUpgraded({ port }: TorcProcess): Promise<boolean> {
   using client = await RawClient.connect(port);
-  return !((await client.command('ROLE')) instanceof ErrorReply);
+  return !textOf(await client.command('INFO', 'server')).includes('torc_version:0.1.0');
 }
 
 /** A hash tag for each member, of a partition that it leads. A restarted member leads again after ten seconds. */
@@ -139,7 +154,7 @@ async function assertEveryNodeReachesEveryLeader(ring: TorcRing): Promise<void> 
 
 /**
  * Checks SET IFEQ, alone and in a transaction, through every node to every leader. It must fail and change nothing
- * while a member runs the old release, and work afterwards.
+ * while a member runs release 0.1, and work afterwards.
  */
 async function assertConditionalWrites(ring: TorcRing, areAvailable: boolean): Promise<void> {
   for (const port of ring.ports) {
@@ -168,7 +183,7 @@ async function assertConditionalWrites(ring: TorcRing, areAvailable: boolean): P
   }
 }
 
-/** An upgraded node refuses pub/sub as long as another member runs the old release. */
+/** An upgraded node refuses pub/sub as long as another member runs release 0.1. */
 async function assertPubSub({ port }: TorcProcess, isOffered: boolean): Promise<void> {
   using client = await RawClient.connect(port);
   await until(`PUBLISH is ${isOffered ? 'accepted' : 'refused'}`, TIMEOUT_MS, async () => {
@@ -177,7 +192,7 @@ async function assertPubSub({ port }: TorcProcess, isOffered: boolean): Promise<
   });
 }
 
-/** An upgraded node refuses scripts as long as another member runs the old release. */
+/** An upgraded node refuses scripts as long as another member runs release 0.1. */
 async function assertScripts({ port }: TorcProcess, areOffered: boolean): Promise<void> {
   using client = await RawClient.connect(port);
   await until(`EVAL is ${areOffered ? 'accepted' : 'refused'}`, TIMEOUT_MS, async () => {
@@ -186,7 +201,7 @@ async function assertScripts({ port }: TorcProcess, areOffered: boolean): Promis
   });
 }
 
-/** No node creates a collection while a member runs the old release. Afterwards, the very first attempt succeeds. */
+/** No node creates a collection while a member runs release 0.1. Afterwards, the very first attempt succeeds. */
 async function assertCollections({ ports }: TorcRing, areOffered: boolean): Promise<void> {
   for (const port of ports) {
     using client = await RawClient.connect(port);
@@ -198,35 +213,64 @@ async function assertCollections({ ports }: TorcRing, areOffered: boolean): Prom
   }
 }
 
-test('a ring of 1dd33f72 is upgraded node by node under load, and loses nothing', {
-  skip: torcOnly || release.missing,
-  timeout: 900_000,
-}, async (t) => {
-  const place = new Place();
-  t.after(() => place.remove());
-  await using ring = await TorcRing.startRelease(release.checkout, 3, ...FLAGS);
-  await using loads = new Loads(ring.ports);
-  await loads.runStage();
-
-  for (const node of ring.nodes) {
-    assert.equal(await isUpgraded(node), false);
-    assert.equal(await node.stop(), 0, node.output);
-    await node.upgrade();
-    await joined(node);
-    assert.equal(await isUpgraded(node), true);
-    if (node !== ring.nodes.at(-1)) await assertEveryNodeReachesEveryLeader(ring);
-    await assertConditionalWrites(ring, node === ring.nodes.at(-1));
-    await assertCollections(ring, node === ring.nodes.at(-1));
-    await assertPubSub(ring.node(1), node === ring.nodes.at(-1));
-    await assertScripts(ring.node(1), node === ring.nodes.at(-1));
-    await loads.runStage();
+/** Loads a library through each node. All nodes must be able to call these, and those of the earlier stages. */
+async function assertFunctions({ ports }: TorcRing, loaded: string[]): Promise<void> {
+  const untilReply = async (port: number, expected: string, ...command: string[]): Promise<void> => {
+    using client = await RawClient.connect(port);
+    await until(`${command[0]} on port ${port} returns ${expected}`, TIMEOUT_MS, async () => {
+      const text = textOf(await client.command(...command));
+      if (/^(UNAVAILABLE|UNKNOWN|TIMEOUT|ERR Function not found)/.test(text)) return undefined;
+      assert.equal(text, expected);
+      return true;
+    });
+  };
+  for (const port of ports) {
+    const name = `library${loaded.length}`;
+    const source = `#!lua name=${name}\nredis.register_function('${name}', function() return '${name}' end)`;
+    await untilReply(port, name, 'FUNCTION', 'LOAD', 'REPLACE', source);
+    loaded.push(name);
   }
+  for (const port of ports) for (const name of loaded) await untilReply(port, name, 'FCALL', name, '1', name);
+}
 
-  await loads.stop();
-  const { code, text, err } = await place.sh('torc converge --wait', ring.node(1).port);
-  assert.equal(code, 0, text + err);
-  await loads.assertNothingLost();
-  assert.equal(await countUnswept(ring.ports), 0, 'expired values are deleted');
-  const verified = await place.sh('torc verify', ring.node(1).port);
-  assert.equal(verified.code, 0, verified.text + verified.err);
-});
+for (const { name, commit, hasOnlyStrings } of RELEASES) {
+  const release = installRelease(commit);
+
+  test(`a ring of release ${name} is upgraded node by node under load, and loses nothing`, {
+    skip: torcOnly || release.missing,
+    timeout: 900_000,
+  }, async (t) => {
+    const place = new Place();
+    t.after(() => place.remove());
+    await using ring = await TorcRing.startRelease(release.checkout, 3, ...FLAGS);
+    await using loads = new Loads(ring.ports, !hasOnlyStrings);
+    const libraries: string[] = [];
+    await loads.runStage();
+    if (!hasOnlyStrings) await assertFunctions(ring, libraries);
+
+    for (const node of ring.nodes) {
+      assert.equal(await isUpgraded(node), false);
+      assert.equal(await node.stop(), 0, node.output);
+      await node.upgrade();
+      await joined(node);
+      assert.equal(await isUpgraded(node), true);
+      const isLast = node === ring.nodes.at(-1);
+      if (!isLast) await assertEveryNodeReachesEveryLeader(ring);
+      const hasAllFeatures = isLast || !hasOnlyStrings;
+      await assertConditionalWrites(ring, hasAllFeatures);
+      await assertCollections(ring, hasAllFeatures);
+      await assertPubSub(ring.node(1), hasAllFeatures);
+      await assertScripts(ring.node(1), hasAllFeatures);
+      if (hasAllFeatures) await assertFunctions(ring, libraries);
+      await loads.runStage();
+    }
+
+    await loads.stop();
+    const { code, text, err } = await place.sh('torc converge --wait', ring.node(1).port);
+    assert.equal(code, 0, text + err);
+    await loads.assertNothingLost();
+    assert.equal(await countUnswept(ring.ports), 0, 'expired values are deleted');
+    const verified = await place.sh('torc verify', ring.node(1).port);
+    assert.equal(verified.code, 0, verified.text + verified.err);
+  });
+}

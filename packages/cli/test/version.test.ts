@@ -1,0 +1,27 @@
+/** Tests that every place that names the version of this release agrees with `torc --version`. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { root } from '../../../tools/root.ts';
+import { filesUnder, packageNames } from '../../../tools/source/files.ts';
+import { packageVersion } from '../src/version.ts';
+
+const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+
+test('the version is that of the newest section of the changelog', () => {
+  assert.equal(/^## (\S+)/m.exec(read('CHANGELOG.md'))?.[1], packageVersion());
+});
+
+test('all packages have this version', () => {
+  const manifests = packageNames().map((name) => `packages/${name}/package.json`);
+  for (const path of ['package.json', 'package-lock.json', ...manifests]) {
+    assert.equal((JSON.parse(read(path)) as { version: string }).version, packageVersion(), path);
+  }
+});
+
+test('the Kubernetes manifests use the image of this version', () => {
+  const text = filesUnder('packaging/kubernetes', '.yaml').map(read).join('\n');
+  const tags = [...text.matchAll(/image: \S+\/torc:(\S+)/g)].map(([, tag]) => tag);
+  assert.deepEqual(new Set(tags), new Set([packageVersion()]));
+});
