@@ -1,6 +1,6 @@
 /**
- * Divides the deep tier into parts, of which each run of CI takes one. The commit's hash chooses the part, so a repeated
- * run of a commit runs the same tests, and a series of commits runs all of them.
+ * Divides the deep tier into parts, of which each run of CI takes one. The commit's hash chooses the part, so a
+ * repeated run of a commit runs the same tests, and a series of commits runs all of them.
  */
 
 /** A part should add only a few minutes to CI. Raise the count when the deep tier grows. */

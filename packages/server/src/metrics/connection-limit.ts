@@ -1,6 +1,6 @@
 /**
- * Limits the connections of the metrics port. At the limit an old connection is closed, not the new one. Otherwise a few
- * idle clients could lock out the health checks, and a supervisor would restart a healthy node.
+ * Limits the connections of the metrics port. At the limit an old connection is closed, not the new one. Otherwise a
+ * few idle clients could lock out the health checks, and a supervisor would restart a healthy node.
  */
 
 /** Published in `docs/reference/limits.md`. */
@@ -17,8 +17,8 @@ export class ConnectionLimit {
   /** Adds a connection. At the limit, closes the least recently used one, preferably one that awaits no answer. */
   add(connection: Closable): void {
     if (this.#pending.size >= MAX_CONNECTIONS) {
-      const all = [...this.#pending.keys()];
-      const evicted = all.find((one) => this.#pending.get(one) === 0) ?? (all[0] as Closable);
+      const [oldest] = [...this.#pending.keys()] as [Closable];
+      const evicted = [...this.#pending].find(([, pending]) => pending === 0)?.[0] ?? oldest;
       this.remove(evicted);
       evicted.destroy();
     }
