@@ -13,7 +13,7 @@ import { positionRange } from './ranges.ts';
 import { RecordWalk, type ScanPlace } from './record-walk.ts';
 
 /** A page also ends after this many deleted or expired keys, which cost little to skip. */
-const MAX_DEAD_RECORDS = 16_384;
+export const MAX_DEAD_RECORDS = 16_384;
 
 /** Records between yields to the event loop. */
 const PAUSE_EVERY = 512;

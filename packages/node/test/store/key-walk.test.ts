@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import type { KeyWalkEnd } from '../../src/store/key-walk.ts';
+import { type KeyWalkEnd, MAX_DEAD_RECORDS } from '../../src/store/key-walk.ts';
 import { NodeWorld } from '../support/node-world.ts';
 
 const LAST_POSITION = 0xffff_ffff;
@@ -79,14 +79,28 @@ test('a key that stays is shown once, whatever comes and goes between the pages'
   assert.equal(new Set(shown).size, shown.length);
 });
 
-test('dead keys count for the size of a page: a page over nothing but deletes ends', async () => {
-  const { world, keys } = await filled(false);
-  for (const key of keys) world.remove(Buffer.from(key, 'latin1'));
-  await world.turn();
-  const page = world.node.keys(0, { from: 0, to: LAST_POSITION, most: 10 }, () => assert.fail('nothing is alive'));
-  assert.notEqual(await world.scheduler.settle(page), undefined);
-  assert.deepEqual((await walkAll(world, 10)).keys, []);
-});
+for (const [where, prefix] of [
+  ['across the ring', 'key '],
+  ['inside one hash tag', '{tag}'],
+] as const) {
+  test(`a page of nothing but deleted keys ends at their own limit, ${where}`, async () => {
+    const world = new NodeWorld(7);
+    await world.open();
+    const pageAfterDeleting = async (from: number, to: number): Promise<KeyWalkEnd> => {
+      for (let n = from; n < to; n += 1) {
+        world.write(`${prefix}${n}`, 'v');
+        world.remove(`${prefix}${n}`);
+        if (n % 1000 === 0) await world.turn();
+      }
+      await world.turn();
+      const page = world.node.keys(0, { from: 0, to: LAST_POSITION, most: 10 }, () => assert.fail('nothing is alive'));
+      return world.scheduler.settle(page);
+    };
+    assert.equal(await pageAfterDeleting(0, MAX_DEAD_RECORDS), undefined);
+    assert.notEqual(await pageAfterDeleting(MAX_DEAD_RECORDS, MAX_DEAD_RECORDS + 100), undefined);
+    assert.deepEqual((await walkAll(world, 10)).keys, []);
+  });
+}
 
 test('a visit that wants no more ends the page behind its key', async () => {
   const { world } = await filled(false);

@@ -5,12 +5,14 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { Line } from '../differential/pair.ts';
-import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { newerServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { againstRedis } from '@torc/testkit/processes/launch';
 import { redisCli, redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { EXAMPLES, expectedOutput, type CommandExample } from './command-examples.ts';
+
+const REDIS_8 = newerServer('redis-server', '8.8', 'TORC_REDIS_8');
 
 test('every command has an example that shows it, and no other has one', () => {
   const rows = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).map(({ name }) => name);
@@ -71,8 +73,13 @@ describe('examples', { skip: redisCliMissing || (againstRedis && 'both are asked
     for (const example of EXAMPLES) await assertTrue(example.where === 'ring' ? ring.node(1).port : torc.port, example);
   });
 
-  test('redis-server does, too', { skip: redisServerMissing }, async () => {
+  test('Redis 7.0 does, too', { skip: redisServerMissing }, async () => {
     await using redis = await RedisProcess.start('--enable-debug-command', 'yes');
     for (const example of EXAMPLES) if (example.where === 'anywhere') await assertTrue(redis.port, example);
+  });
+
+  test('Redis 8.8 does for the commands that 7.0 lacks', { skip: REDIS_8.missing }, async () => {
+    await using redis = await RedisProcess.startProgram(REDIS_8.program);
+    for (const example of EXAMPLES) if (example.where === 'newer') await assertTrue(redis.port, example);
   });
 });

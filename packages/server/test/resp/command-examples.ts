@@ -2,8 +2,8 @@
  * Parses the command examples in `command-examples.txt`. Each request follows `> `, and is followed by its reply as
  * redis-cli prints it. `…` stands for text that varies between calls.
  *
- * A command name may have a tag. `[Torc]` means that standalone Redis 7.0 replies differently. `[ring]` means that the
- * command is meant for members of a cluster.
+ * A command name may have a tag. `[newer]` means that the example needs Redis 8.8 instead of 7.0. `[Torc]` means that
+ * standalone Redis replies differently. `[ring]` means that the command is meant for members of a cluster.
  */
 import { readFileSync } from 'node:fs';
 
@@ -15,7 +15,7 @@ export interface Exchange {
 export interface CommandExample {
   /** The command's name in the command table, such as `client|id`. */
   readonly command: string;
-  readonly where: 'anywhere' | 'Torc' | 'ring';
+  readonly where: 'anywhere' | 'newer' | 'Torc' | 'ring';
   readonly exchanges: readonly Exchange[];
 }
 

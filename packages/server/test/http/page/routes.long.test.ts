@@ -59,7 +59,8 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
   });
 
   test('every element of each type is on exactly one page', async () => {
-    const names = Array.from({ length: 220 }, (_, at) => `e${at + 100}`);
+    // More elements than a compact collection has, because that comes in one page.
+    const names = Array.from({ length: 520 }, (_, at) => `e${at + 100}`);
     await client.command('HSET', 'all:hash', ...names.flatMap((name) => [name, 'v']));
     await client.command('SADD', 'all:set', ...names);
     await client.command('RPUSH', 'all:list', ...names);
@@ -75,14 +76,24 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     for (const [type, lastRow] of Object.entries(lastRows)) {
       const pages = await allPages<ValuePage>('value', { key: `all:${type}` });
       const rows = pages.flatMap((page) => page.rows);
-      assert.ok(pages.length > 1, type);
-      assert.deepEqual([pages[0]?.type, pages[0]?.length], [type, 220]);
+      assert.ok(Math.max(...pages.map((page) => page.rows.length)) < 100, type);
+      assert.deepEqual([pages[0]?.type, pages[0]?.length], [type, 520]);
       assert.deepEqual(rows.map((row) => /e\d+/.exec(row.join())?.[0] ?? '').sort(), names, type);
       assert.deepEqual(
         rows.find((row) => row.join().includes('e319')),
         lastRow,
       );
     }
+  });
+
+  test('the largest compact hash is one page', async () => {
+    const fields = Array.from({ length: 512 }, (_, at) => String(at).padEnd(64, 'x'));
+    await client.command('HSET', 'compact:hash', ...fields.flatMap((field) => [field, field]));
+    const pages = await allPages<ValuePage>('value', { key: 'compact:hash' });
+    assert.deepEqual(
+      pages.map(({ rows }) => rows.length),
+      [512],
+    );
   });
 
   test('keys are listed by pattern, type and database, with their expiry and size', async () => {
