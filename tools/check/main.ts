@@ -4,16 +4,18 @@
  */
 import { parseArgs } from 'node:util';
 import { stopAll } from './command.ts';
-import { InvalidPart, PART_COUNT, parsePart } from './rotation.ts';
+import { type DeepTests, InvalidPart, parsePart, partsOf } from './rotation.ts';
 import { schedule, type Finished } from './schedule.ts';
 import { select, UnknownStep, upToTier, type Step } from './step.ts';
-import { deepTier, type DeepTier, stepsWith } from './steps.ts';
+import { deepTier, stepsWith } from './steps.ts';
 import { emptyTally, sum, summaryLine, type Tally } from './tally.ts';
 
+const parts = partsOf(deepTier());
+
 const help = `npm test                        run the short steps
-npm test -- --long              also run the long steps (about half an hour)
+npm test -- --long              also run the long steps (about 45 minutes)
 npm test -- --deep              also run the long and the deep steps
-npm test -- --deep-part N       like --deep, with only part N of ${PART_COUNT} of the deep steps, as CI does;
+npm test -- --deep-part N       like --deep, with only part N of ${parts.length} of the deep steps, as CI does;
                                 a commit's hash in place of N chooses the part of that commit
 npm test -- --only tests,types  run only these steps and their prerequisites
 npm test -- --verbose           also print the output of steps that passed
@@ -35,8 +37,8 @@ async function main(): Promise<number> {
     },
   });
   if (values.help) return print(help);
-  const part = values['deep-part'] === undefined ? undefined : parsePart(values['deep-part']);
-  const deep = deepTier(part);
+  const part = values['deep-part'] === undefined ? undefined : parsePart(values['deep-part'], parts.length);
+  const deep = part === undefined ? deepTier() : (parts[part - 1] as DeepTests);
   const steps = stepsWith(deep);
   if (part !== undefined) print(describePart(part, deep));
   if (values.list) {
@@ -55,10 +57,10 @@ async function main(): Promise<number> {
   return runGate(chosen, values.verbose);
 }
 
-function describePart(part: number, { files, seeds: { first, count } }: DeepTier): string {
+function describePart(part: number, { files, seeds: { first, count } }: DeepTests): string {
   const repeat = `npm test -- --deep-part ${part} --only deep`;
   const lines = [`seeds ${first} to ${first + count - 1}`, ...files].map((line) => `  ${line}\n`);
-  return `part ${part} of ${PART_COUNT} of the deep tier (\`${repeat}\` repeats it):\n${lines.join('')}`;
+  return `part ${part} of ${parts.length} of the deep tier (\`${repeat}\` repeats it):\n${lines.join('')}`;
 }
 
 async function runGate(chosen: readonly Step[], verbose: boolean): Promise<number> {

@@ -3,51 +3,53 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { filesUnder } from '../source/files.ts';
-import { filesOfPart, InvalidPart, PART_COUNT, parsePart, type SeedRange } from './rotation.ts';
+import { InvalidPart, OUTSIDE_ROTATION, parsePart, partsOf, type SeedRange } from './rotation.ts';
 import { deepTier } from './steps.ts';
 
-const PARTS = Array.from({ length: PART_COUNT }, (_, index) => index + 1);
+const TIER = deepTier();
+const PARTS = partsOf(TIER);
+const NUMBERS = PARTS.map((_, index) => index + 1);
+
+const parse = (text: string): number => parsePart(text, PARTS.length);
 
 function seedsIn({ first, count }: SeedRange): number[] {
   return Array.from({ length: count }, (_, index) => first + index);
 }
 
-test('every deep test file is in exactly one part', () => {
+test('every deep test file is in exactly one part, or is listed as outside the rotation', () => {
   const onDisk = ['packages', 'tools'].flatMap((folder) => filesUnder(folder, '.deep.test.ts'));
-  assert.deepEqual(PARTS.flatMap((part) => deepTier(part).files).toSorted(), onDisk);
-  assert.deepEqual(deepTier().files.toSorted(), onDisk);
+  assert.deepEqual([...PARTS.flatMap(({ files }) => files), ...OUTSIDE_ROTATION.keys()].toSorted(), onDisk);
+  assert.deepEqual(TIER.files.toSorted(), onDisk);
 });
 
 test('every deep seed is in exactly one part', () => {
   assert.deepEqual(
-    PARTS.flatMap((part) => seedsIn(deepTier(part).seeds)),
-    seedsIn(deepTier().seeds),
+    PARTS.flatMap(({ seeds }) => seedsIn(seeds)),
+    seedsIn(TIER.seeds),
   );
 });
 
-test('no part lacks files or seeds, which would fail its steps', () => {
-  for (const { files, seeds } of PARTS.map((part) => deepTier(part))) assert.ok(files.length > 0 && seeds.count > 0);
+test('a part has one file, and one to five seeds', () => {
+  for (const { files, seeds } of PARTS) assert.ok(files.length === 1 && seeds.count >= 1 && seeds.count <= 5);
 });
 
-test('the order in which files are found does not change a part', () => {
-  const { files } = deepTier();
-  for (const part of PARTS) assert.deepEqual(filesOfPart(files.toReversed(), part), filesOfPart(files, part));
+test('the order in which files are found does not change the parts', () => {
+  assert.deepEqual(partsOf({ ...TIER, files: TIER.files.toReversed() }), PARTS);
 });
 
 test('a hash and its abbreviations choose the same part', () => {
   const hash = '0123456789abcdef0123456789abcdef01234567';
-  const expected = (0x0123456 % PART_COUNT) + 1;
-  for (const length of [7, 8, 12, 40]) assert.equal(parsePart(hash.slice(0, length)), expected);
+  for (const length of [7, 8, 12, 40]) assert.equal(parse(hash.slice(0, length)), (0x0123456 % PARTS.length) + 1);
 });
 
 test('a series of commits reaches every part', () => {
-  const hashes = Array.from({ length: 100 }, (_, index) => createHash('sha1').update(String(index)).digest('hex'));
-  assert.deepEqual(new Set(hashes.map(parsePart)), new Set(PARTS));
+  const hashes = Array.from({ length: 300 }, (_, index) => createHash('sha1').update(String(index)).digest('hex'));
+  assert.deepEqual(new Set(hashes.map(parse)), new Set(NUMBERS));
 });
 
 test('a number names its part, and other text is rejected', () => {
-  assert.deepEqual(PARTS.map(String).map(parsePart), PARTS);
-  for (const text of ['', '0', String(PART_COUNT + 1), '1.5', 'abc123', 'HEAD']) {
-    assert.throws(() => parsePart(text), InvalidPart, text);
+  assert.deepEqual(NUMBERS.map(String).map(parse), NUMBERS);
+  for (const text of ['', '0', String(PARTS.length + 1), '1.5', 'abc123', 'HEAD']) {
+    assert.throws(() => parse(text), InvalidPart, text);
   }
 });

@@ -1,33 +1,29 @@
 /**
  * Divides the deep tier into parts, of which each run of CI takes one. The commit's hash chooses the part, so a
  * repeated run of a commit runs the same tests, and a series of commits runs all of them.
+ *
+ * A part is one test file and a few seeds. It must take at most five minutes on two busy cores, so that CI stays well
+ * within its hour. Split a file that takes longer, or list it in `OUTSIDE_ROTATION`.
  */
 
-/** A part should add only a few minutes to CI. Raise the count when the deep tier grows. */
-export const PART_COUNT = 8;
+/** The deep files that only `--deep` runs, with the reason for each. */
+export const OUTSIDE_ROTATION: ReadonlyMap<string, string> = new Map([
+  [
+    'packages/server/test/clients/job-queues.deep.test.ts',
+    'Five queues process 10,000 jobs each, which takes too long. The long tier has the same test with fewer jobs.',
+  ],
+  [
+    'packages/server/test/abuse/tls-crowd.deep.test.ts',
+    'It asserts latencies in real time while eight processes compete, so it needs a quiet machine.',
+  ],
+  [
+    'packages/cli/test/heat/hot.deep.test.ts',
+    'It must sustain a rate of requests without a single timeout, so it needs a quiet machine.',
+  ],
+]);
 
 /** The length of git's shortest abbreviation. Further digits are ignored, so that all forms of a hash agree. */
 const HASH_DIGITS = 7;
-
-export class InvalidPart extends Error {
-  constructor(text: string) {
-    super(`invalid part "${text}": give a number from 1 to ${PART_COUNT}, or the hash of a commit`);
-  }
-}
-
-/** Returns the part, from 1 to `PART_COUNT`, that a number or a commit's hash names. Throws an `InvalidPart`. */
-export function parsePart(text: string): number {
-  if (text.length >= HASH_DIGITS && /^[\da-f]+$/.test(text)) {
-    return (Number.parseInt(text.slice(0, HASH_DIGITS), 16) % PART_COUNT) + 1;
-  }
-  if (/^[1-9]\d*$/.test(text) && Number(text) <= PART_COUNT) return Number(text);
-  throw new InvalidPart(text);
-}
-
-/** Returns the files of a part. They are dealt in turn, because neighbours tend to be similarly slow. */
-export function filesOfPart(files: readonly string[], part: number): readonly string[] {
-  return files.toSorted().filter((_, index) => index % PART_COUNT === part - 1);
-}
 
 /** Consecutive simulation seeds. */
 export interface SeedRange {
@@ -35,8 +31,32 @@ export interface SeedRange {
   readonly count: number;
 }
 
-export function seedsOfPart({ first, count }: SeedRange, part: number): SeedRange {
-  const start = Math.floor(((part - 1) * count) / PART_COUNT);
-  const end = Math.floor((part * count) / PART_COUNT);
-  return { first: first + start, count: end - start };
+/** The deep tier, or a part of it. */
+export interface DeepTests {
+  readonly files: readonly string[];
+  readonly seeds: SeedRange;
+}
+
+export class InvalidPart extends Error {
+  constructor(text: string, partCount: number) {
+    super(`invalid part "${text}": give a number from 1 to ${partCount}, or the hash of a commit`);
+  }
+}
+
+export function partsOf({ files, seeds }: DeepTests): readonly DeepTests[] {
+  const rotating = files.filter((file) => !OUTSIDE_ROTATION.has(file)).toSorted();
+  const firstSeed = (index: number): number => seeds.first + Math.floor((index * seeds.count) / rotating.length);
+  return rotating.map((file, index) => ({
+    files: [file],
+    seeds: { first: firstSeed(index), count: firstSeed(index + 1) - firstSeed(index) },
+  }));
+}
+
+/** Returns the part, from 1 to `partCount`, that a number or a commit's hash names. Throws an `InvalidPart`. */
+export function parsePart(text: string, partCount: number): number {
+  if (text.length >= HASH_DIGITS && /^[\da-f]+$/.test(text)) {
+    return (Number.parseInt(text.slice(0, HASH_DIGITS), 16) % partCount) + 1;
+  }
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= partCount) return Number(text);
+  throw new InvalidPart(text, partCount);
 }

@@ -7,7 +7,7 @@ import { binFolder } from '../root.ts';
 import { layers } from '../layers/table.ts';
 import { runCommand } from './command.ts';
 import { needsOwnProcess } from './own-process.ts';
-import { filesOfPart, type SeedRange, seedsOfPart } from './rotation.ts';
+import type { DeepTests, SeedRange } from './rotation.ts';
 import { runTests, type TestGroup } from './test-run.ts';
 import { runSmoke } from '../smoke/step.ts';
 import { filesUnder, packageNames } from '../source/files.ts';
@@ -51,20 +51,12 @@ const STEPS_OF_EVERY_CI_RUN: readonly Step[] = [
   alone(long(tests('long:alone', 'the demonstration of autoscaling', ['build'], () => inOwnProcesses([ALONE])))),
 ];
 
-export interface DeepTier {
-  readonly files: readonly string[];
-  readonly seeds: SeedRange;
-}
-
-/** Returns the test files and seeds of the deep tier, or of one of its parts. */
-export function deepTier(part?: number): DeepTier {
-  const files = [...shellFiles('deep'), ...pureFiles('deep')];
-  if (part === undefined) return { files, seeds: DEEP_SEEDS };
-  return { files: filesOfPart(files, part), seeds: seedsOfPart(DEEP_SEEDS, part) };
+export function deepTier(): DeepTests {
+  return { files: [...shellFiles('deep'), ...pureFiles('deep')], seeds: DEEP_SEEDS };
 }
 
 /** Returns all steps. Those of the deep tier run the given files and seeds. */
-export function stepsWith({ files, seeds: range }: DeepTier): readonly Step[] {
+export function stepsWith({ files, seeds: range }: DeepTests): readonly Step[] {
   return [
     ...STEPS_OF_EVERY_CI_RUN,
     deep(seeds('deep:sim', range)),
