@@ -106,6 +106,13 @@ test('CONFIG RESETSTAT resets the totals of INFO, but not the ids of clients', a
   assert.deepEqual(next.replies, ['2']);
 });
 
+test('total_error_replies also counts errors whose codes no longer fit into errorstats', async () => {
+  const { ask } = await open();
+  await ask(...Array.from({ length: 200 }, (_, n) => `EVAL return({err=ARGV[1]..string.char(32,120)}) 0 CODE${n}`));
+  const info = await ask('INFO stats errorstats');
+  assert.deepEqual([fieldOf(info, 'total_error_replies'), info.match(/^errorstat_/gm)?.length], ['200', 128]);
+});
+
 test('INFO describes the platform and the scripts', async () => {
   const { ask } = await open();
   const info = await ask('EVAL return(1) 0', 'SCRIPT LOAD return(2)', 'INFO');

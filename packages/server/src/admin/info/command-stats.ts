@@ -11,7 +11,7 @@ import { CommandSampler, type SampleEnd } from '../heat/command-sampler.ts';
 import { LatencyEvents } from './latency-events.ts';
 import { SlowLog, withoutSecrets } from './slow-log.ts';
 
-/** Maximum number of distinct error codes counted. Torc itself uses only a few. */
+/** Maximum number of distinct error codes counted. Torc itself uses only a few, but scripts can return any. */
 const MAX_ERROR_CODES = 128;
 
 /**
@@ -38,6 +38,8 @@ export class CommandStats implements CallObserver {
   /** The number of key lookups by read commands that found the key. `keyspaceMisses` counts those that did not. */
   keyspaceHits = 0;
   keyspaceMisses = 0;
+  /** All error replies, including those whose code is not in `errors`. */
+  errorReplies = 0;
   /** The values that the totals of INFO had at the last CONFIG RESETSTAT. The totals themselves never go down. */
   totalsAtReset: Readonly<Record<string, number>> = {};
   #counts = new Map<Command, CommandCounts>();
@@ -75,6 +77,7 @@ export class CommandStats implements CallObserver {
     this.#lastCommand = undefined;
     this.#counts = new Map();
     this.#errors.clear();
+    this.errorReplies = 0;
     this.keyspaceHits = 0;
     this.keyspaceMisses = 0;
   }
@@ -223,6 +226,7 @@ export class CommandStats implements CallObserver {
   overloaded(command: Command, calls: number): void {
     const code = command.runsQueue === true ? 'EXECABORT' : 'OVERLOADED';
     this.#of(command).rejected += calls;
+    this.errorReplies += calls;
     this.#errors.set(code, (this.#errors.get(code) ?? 0) + calls);
   }
 
@@ -236,6 +240,7 @@ export class CommandStats implements CallObserver {
   }
 
   #countError(reply: Uint8Array, begin: number): void {
+    this.errorReplies += 1;
     let code = '';
     for (let at = begin + 1; at < reply.length && (reply[at] as number) > SPACE; at += 1) {
       code += String.fromCharCode(reply[at] as number);

@@ -123,7 +123,7 @@ export function totalsOf(info: ServerInfo): Record<string, number> {
 }
 
 function statsFields(info: ServerInfo): InfoSection['fields'] {
-  const { errors, totalsAtReset } = info.stats;
+  const { errorReplies, totalsAtReset } = info.stats;
   const denied = info.access.log.totals;
   const topics = info.node.broker.subscriptions.localTopics;
   const totals = Object.entries(totalsOf(info)).map(
@@ -131,7 +131,7 @@ function statsFields(info: ServerInfo): InfoSection['fields'] {
   );
   return {
     ...Object.fromEntries(totals),
-    total_error_replies: [...errors.values()].reduce((sum, count) => sum + count, 0),
+    total_error_replies: errorReplies,
     evicted_keys: 0,
     keyspace_hits: info.stats.keyspaceHits,
     keyspace_misses: info.stats.keyspaceMisses,
