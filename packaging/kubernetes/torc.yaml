@@ -197,7 +197,7 @@ spec:
                       }
                       await new Promise((resolve) => setTimeout(resolve, 2000));
                     }
-          # TORC_MEMORY, plus headroom for the Node.js runtime and client buffers.
+          # TORC_MEMORY, plus headroom for the Node.js runtime, client buffers and scripts.
           resources:
             requests: { cpu: '1', memory: 2Gi }
             limits: { memory: 2Gi }

@@ -35,7 +35,7 @@ export const PROCESS_METRICS: readonly Metric[] = metricsOf({
     },
   },
   torc_memory_resident_bytes: {
-    help: 'Resident memory of the process. Expect the memory budget plus up to 200 MiB, plus connection buffers.',
+    help: 'Resident memory of the process. Expect the memory budget plus up to 200 MiB, plus connection buffers and scripts.',
     read: ({ info }) => info.residentBytes(),
   },
   torc_memory_used_bytes: {

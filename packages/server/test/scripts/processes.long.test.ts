@@ -1,9 +1,11 @@
 /** Scripts in real processes: worker threads, hostile scripts, and libraries across restarts. */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 import { torcOnly } from '@torc/testkit/processes/launch';
+import { Resident } from '@torc/testkit/processes/resident';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -30,6 +32,19 @@ const OVER_A_LIMIT = [
   "local s = 'x' while true do s = s .. s end",
   'local function f() return 1 + f() end while true do pcall(f) end',
 ];
+
+test('a script at its memory limit takes no more memory than the sizing formula says', {
+  ...options,
+  skip: torcOnly || (process.platform !== 'linux' && 'reads /proc'),
+}, async () => {
+  const manual = readFileSync(new URL('../../../../docs/operating/install.md', import.meta.url), 'utf8');
+  const statedMiB = Number(/(\d+) MiB for each long script/.exec(manual)?.[1]);
+  await using node = await TorcProcess.start();
+  const resident = new Resident(node.pid);
+  assert.match(await ask(node, 'EVAL', 'local t = {} for i = 1, 1e8 do t[i] = {i} end', '0'), /bytes of memory/);
+  const grownMiB = resident.peakGrownBytes / 2 ** 20;
+  assert.ok(grownMiB <= statedMiB, `${grownMiB} MiB, and the manual says ${statedMiB}`);
+});
 
 test("another client's PING stays fast during scripts that never end or exceed a limit", options, async () => {
   await using node = await TorcProcess.start();
