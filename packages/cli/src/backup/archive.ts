@@ -63,15 +63,20 @@ export class Archive {
 
   /** Returns the newest manifest that can be read. `onDamaged` receives a message for each newer one. */
   async newestIntact(onDamaged: (message: string) => void): Promise<Manifest | undefined> {
-    for (const { id } of (await this.folders()).filter(({ state }) => state === 'complete').reverse()) {
+    const { done, value } = await this.intactManifests(await this.folders(), onDamaged).next();
+    return done === true ? undefined : value;
+  }
+
+  /** Yields the manifests that can be read, newest first. `onDamaged` receives a message for each other one. */
+  async *intactManifests(folders: readonly Folder[], onDamaged: (message: string) => void): AsyncGenerator<Manifest, void> {
+    for (const { id } of folders.filter(({ state }) => state === 'complete').reverse()) {
       try {
-        return await this.manifest(id);
+        yield await this.manifest(id);
       } catch (error) {
         if (!(error instanceof DamagedBackup)) throw error;
         onDamaged(error.message);
       }
     }
-    return undefined;
   }
 
   async manifest(id: string): Promise<Manifest> {

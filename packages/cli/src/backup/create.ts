@@ -11,7 +11,7 @@ import { BackupFolder } from './backup-folder.ts';
 import { type Manifest, partsOf, type StoredShare, totalOf } from './manifest.ts';
 import { type NodeLink, withRetries } from './node-link.ts';
 import { StoreCopy } from './store-copy.ts';
-import { matchingId, randomStoreId } from './store-id.ts';
+import { type Claim, claimAfter, otherStoreText, soleClaim } from './store-id.ts';
 
 /** A share with this many layers is copied whole again, which limits the memory and time of a restore. */
 const MAX_LAYERS = 16;
@@ -67,8 +67,8 @@ export class BackupCreation {
     const [link, archive] = [this.#link, this.#archive];
     const { isFull = false, verifies = false, note } = this.#options;
     const newest = await archive.newestIntact(note);
-    const storeId = this.#storeIdFor(plan, newest);
-    await link.tellAll(plan, ['TORC.BACKUP', 'MARK', String(storeId)]);
+    const claim = this.#claim(plan, newest);
+    await link.tellAll(plan, ['TORC.BACKUP', 'MARK', String(claim.storeId)]);
     const { storeIds: idsBefore } = await withRetries(() => link.plan());
     const [users, libraries] = await withRetries(() => Promise.all([readUsers(link), readLibraries(link)]));
     const base = isFull ? undefined : newest;
@@ -85,16 +85,16 @@ export class BackupCreation {
       finishedMs: Date.now(),
       release: packageVersion(),
     };
-    return { ...head, clusterId, storeId, databases, users, libraries, hints, unreachable, shares };
+    return { ...head, clusterId, ...claim, databases, users, libraries, hints, unreachable, shares };
   }
 
-  #storeIdFor({ storeIds, unreachable }: Plan, newest: Manifest | undefined): number {
-    const matching = newest && matchingId(storeIds, newest);
-    if (matching !== undefined) return matching;
-    if (newest === undefined || this.#options.takesOver === true) return storeIds[0] ?? randomStoreId();
-    const doubt = unreachable.length === 0 ? '' : `, unless only ${unreachable.join(', ')} could recognize it`;
+  #claim(plan: Plan, newest: Manifest | undefined): Claim {
+    if (newest === undefined) return soleClaim(plan.storeIds[0]);
+    const claim = claimAfter(newest, plan.storeIds);
+    if (this.#options.takesOver === true) return soleClaim(claim?.storeId ?? plan.storeIds[0]);
+    if (claim !== undefined) return claim;
     throw new BackupError(
-      `the newest backup in ${this.#archive.target.location}, ${newest.id}, is of another store${doubt}\nIf this store has lost its data, restore it first. Otherwise use another location, or use --take-over, after which prune deletes the earlier backups in turn`,
+      `${otherStoreText(this.#archive.target.location, newest, plan)}\nIf this store has lost its data, restore it first. If it replaces the other store, use --take-over once. Otherwise use another location`,
     );
   }
 

@@ -44,6 +44,8 @@ export interface Manifest {
   readonly clusterId: string | null;
   /** See `store-id.ts`. */
   readonly storeId: number;
+  /** Another store that may take the location back. Absent if release 0.2 wrote the backup. */
+  readonly originalStoreId?: number | null;
   readonly databases: readonly PlannedDatabase[];
   /** The lines of ACL LIST. In these and in the libraries, each character stands for one byte. */
   readonly users: readonly string[];

@@ -4,12 +4,15 @@
  * 1. Manifests are deleted first, so an interruption never leaves a backup without its files.
  * 2. Nothing is deleted while a backup is running, because its manifest may come to name any file.
  * 3. The newest backup is always kept, so a backup that begins meanwhile can build on it.
- * 4. Nothing is deleted unless the manifests of all kept backups can be read, and their files exist.
+ * 4. Nothing is deleted unless the manifests of the store's kept backups can be read, and their files exist.
+ * 5. Only the backups of the location's store are counted and deleted, unless the user includes the others.
  */
+import type { Plan } from '@torc/server/admin/backup-plan';
 import { type Archive, type Folder, HEARTBEAT_MS, MANIFEST, presentIn, RUNNING } from './archive.ts';
 import { BackupError, DamagedBackup } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
-import { partsOf, totalOf } from './manifest.ts';
+import { type Manifest, partsOf, totalOf } from './manifest.ts';
+import { claimAfter, otherStoreText } from './store-id.ts';
 
 /** An unfinished backup that has written nothing for this long has broken off. */
 const ABANDONED_MS: number = 15 * HEARTBEAT_MS;
@@ -20,16 +23,23 @@ export interface PruneOptions {
   readonly keep: number;
   readonly isDryRun: boolean;
   readonly nowMs: number;
+  /** Whether the backups of all stores count alike. */
+  readonly isForAllStores?: boolean;
+  /** The plan of the store that is meant, if the user named one. It must own the location. */
+  readonly plan?: Plan | undefined;
 }
 
 export interface PruneReport {
   readonly kept: readonly string[];
+  /** The backups of other stores, which are kept in addition. */
+  readonly ofOtherStores: readonly string[];
   /** Includes unfinished backups. */
   readonly deleted: readonly string[];
   readonly freedBytes: number;
 }
 
-export async function prune(archive: Archive, { keep, isDryRun, nowMs }: PruneOptions): Promise<PruneReport> {
+export async function prune(archive: Archive, options: PruneOptions): Promise<PruneReport> {
+  const { keep, isDryRun, nowMs, isForAllStores = false, plan } = options;
   const folders = await archive.folders();
   const running = folders.find(
     ({ state, files }) =>
@@ -46,16 +56,18 @@ export async function prune(archive: Archive, { keep, isDryRun, nowMs }: PruneOp
       `the files in ${archive.target.location} are changing, so nothing was deleted: try again later`,
     );
   }
-  const kept = keptOf(folders, keep);
-  const needed = await neededFiles(archive, folders, kept);
+  const foreign = isForAllStores ? new Map<string, string[]>() : await foreignBackups(archive, folders, plan);
+  const own = folders.filter(({ id }) => !foreign.has(id));
+  const kept = keptOf(own, keep);
+  const needed = new Set([...(await neededFiles(archive, folders, kept)), ...[...foreign.values()].flat()]);
   const unneeded = folders.flatMap(({ files }) => files).filter(({ name }) => !needed.has(name));
   const rankOf = (name: string): number => (name.endsWith(`/${MANIFEST}`) ? 0 : name.endsWith(`/${RUNNING}`) ? 2 : 1);
   for (const rank of isDryRun ? [] : [0, 1, 2]) {
     const files = unneeded.filter(({ name }) => rankOf(name) === rank);
     await inParallel(files, FILES_AT_ONCE, ({ name }) => archive.target.delete(name));
   }
-  const deleted = folders.filter(({ id, state }) => state !== 'no-manifest' && !kept.includes(id)).map(({ id }) => id);
-  return { kept, deleted, freedBytes: totalOf(unneeded, ({ sizeBytes }) => sizeBytes) };
+  const deleted = own.filter(({ id, state }) => state !== 'no-manifest' && !kept.includes(id)).map(({ id }) => id);
+  return { kept, ofOtherStores: [...foreign.keys()].reverse(), deleted, freedBytes: totalOf(unneeded, ({ sizeBytes }) => sizeBytes) };
 }
 
 function namesIn(folders: readonly Folder[]): string {
@@ -63,6 +75,29 @@ function namesIn(folders: readonly Folder[]): string {
     .flatMap(({ files }) => files.map(({ name }) => name))
     .sort()
     .join();
+}
+
+/**
+ * Returns the file names of each backup whose store is not that of the newest one, newest first. A backup with a
+ * damaged manifest is not among them, because no store can restore it.
+ */
+async function foreignBackups(
+  archive: Archive,
+  folders: readonly Folder[],
+  plan: Plan | undefined,
+): Promise<Map<string, string[]>> {
+  const foreign = new Map<string, string[]>();
+  let newest: Manifest | undefined;
+  for await (const manifest of archive.intactManifests(folders, () => {})) {
+    const { id, storeId, shares } = manifest;
+    newest ??= manifest;
+    if (storeId !== newest.storeId) foreign.set(id, [`${id}/${MANIFEST}`, ...partsOf(shares).map(({ name }) => name)]);
+  }
+  if (newest === undefined || plan === undefined) return foreign;
+  if (claimAfter(newest, plan.storeIds)?.storeId === newest.storeId) return foreign;
+  throw new BackupError(
+    `${otherStoreText(archive.target.location, newest, plan)}, so nothing was deleted: name a node of that store, or use --all-stores`,
+  );
 }
 
 /** If the newest finished backup has lost its manifest, it counts as kept, so that the loss is reported. */

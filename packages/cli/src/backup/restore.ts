@@ -96,12 +96,12 @@ export class Restoration {
     return { id, keys: totalOf(this.#databases, ({ keys }) => keys), kept };
   }
 
-  /** Lets a target that now has all keys of the backup add backups to the same location. */
+  /** Lets a target that now has all keys of a backup of release 0.2 add backups after it (`store-id.ts`). */
   async #markAsSuccessor(plan: Plan): Promise<void> {
     const isPartial = this.#manifest.databases.some((one) => one.keys > 0 && !this.#databases.includes(one));
-    if (isPartial || plan.storeIds.length > 0) return;
-    const newest = (await this.#archive.newestIntact(() => {})) ?? this.#manifest;
-    await this.#link.tellAll(plan, ['TORC.BACKUP', 'MARK', String(successorId(newest))]);
+    const storeId = successorId(this.#manifest);
+    if (storeId === undefined || isPartial || plan.storeIds.length > 0) return;
+    await this.#link.tellAll(plan, ['TORC.BACKUP', 'MARK', String(storeId)]);
   }
 
   #occupied({ databases }: Plan): number[] {

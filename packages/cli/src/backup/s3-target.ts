@@ -4,12 +4,14 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError } from 'commander';
-import { S3mini } from 's3mini';
+import { type ListObject, S3mini } from 's3mini';
 import { BackupError } from './backup-error.ts';
+import { checkedFetch } from './s3-replies.ts';
 import type { StoredFile, Target } from './target.ts';
 
 const REQUEST_TIMEOUT_MS = 120_000;
 const RETRY_DELAYS_MS = [200, 1000, 4000];
+const PAGE_KEYS = 1000;
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -18,9 +20,10 @@ export class S3Target implements Target {
   readonly #client: S3mini;
   /** Empty, or ending in a slash. */
   readonly #prefix: string;
+  readonly #retryDelaysMs: readonly number[];
 
   /** Throws an `InvalidArgumentError` if the location or the environment is invalid. */
-  constructor(location: string, environment: Environment) {
+  constructor(location: string, environment: Environment, retryDelaysMs: readonly number[] = RETRY_DELAYS_MS) {
     const variable = (name: string): string | undefined => environment[name]?.trim() || undefined;
     const [bucket = '', ...folders] = location.slice('s3://'.length).split('/').filter(Boolean);
     if (!/^[\w.-]+$/.test(bucket) || folders.some((folder) => /^\.\.?$/.test(folder))) {
@@ -42,24 +45,27 @@ export class S3Target implements Target {
     const endpoint = new URL(bucket, new URL(service).origin).href;
     this.location = location;
     this.#prefix = folders.map((folder) => `${folder}/`).join('');
+    this.#retryDelaysMs = retryDelaysMs;
     this.#client = new S3mini({
       accessKeyId,
       secretAccessKey,
       endpoint,
       region,
       requestAbortTimeout: REQUEST_TIMEOUT_MS,
+      fetch: checkedFetch,
     });
   }
 
   async list(folders: RegExp): Promise<StoredFile[]> {
-    const objects = await this.#attempt('list', '', () => this.#client.listObjects('/', this.#prefix));
-    if (objects === null) throw new BackupError(`the bucket of ${this.location} does not exist: create it first`);
+    const objects = await this.#attempt('list', '', (prefix) => this.#listObjects(prefix));
+    if (objects === undefined) throw new BackupError(`the bucket of ${this.location} does not exist: create it first`);
+    // The client leaves some XML escapes in a key, so the length of the prefix in it is unknown.
+    const prefixDepth = this.#prefix.split('/').length - 1;
     return objects.flatMap(({ Key, Size, LastModified }) => {
-      const name = Key.slice(this.#prefix.length);
-      const [folder = '', file = '', ...deeper] = name.split('/');
+      const [folder = '', file = '', ...deeper] = Key.split('/').slice(prefixDepth);
+      const name = `${folder}/${file}`;
       if (!folders.test(folder) || file === '' || deeper.length > 0) return [];
-      // The client's types promise a number and a date, but it passes on the text of the response.
-      return [{ name, sizeBytes: Number(String(Size)), modifiedMs: new Date(LastModified).getTime() }];
+      return [{ name, sizeBytes: Size, modifiedMs: LastModified.getTime() }];
     });
   }
 
@@ -81,6 +87,22 @@ export class S3Target implements Target {
     });
   }
 
+  /** Resolves to `undefined` if there is no such bucket. */
+  async #listObjects(prefix: string): Promise<ListObject[] | undefined> {
+    const objects: ListObject[] = [];
+    const tokens = new Set<string | undefined>();
+    let token: string | undefined;
+    do {
+      if (tokens.has(token)) throw new Error('the listing repeats a page');
+      tokens.add(token);
+      const page = await this.#client.listObjectsPaged('/', prefix, PAGE_KEYS, token);
+      if (!page?.objects) return undefined;
+      objects.push(...page.objects);
+      token = page.nextContinuationToken;
+    } while (token !== undefined);
+    return objects;
+  }
+
   /** Repeats a request after a network error, a server error or throttling. All requests are idempotent. */
   async #attempt<T>(verb: string, name: string, request: (key: string) => Promise<T>): Promise<T> {
     for (let failures = 0; ; failures += 1) {
@@ -89,7 +111,7 @@ export class S3Target implements Target {
       } catch (error) {
         if (!(error instanceof Error)) throw error;
         const status = 'status' in error ? Number(error.status) : 500;
-        const delayMs = status >= 500 || status === 429 ? RETRY_DELAYS_MS[failures] : undefined;
+        const delayMs = status >= 500 || status === 429 ? this.#retryDelaysMs[failures] : undefined;
         if (delayMs === undefined) {
           const advice = status === 403 ? '; check the AWS_* variables and the permissions of the key' : '';
           throw new BackupError(

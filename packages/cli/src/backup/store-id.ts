@@ -1,28 +1,49 @@
 /**
- * The id by which a location recognizes its store. Without this check, the backups of another store, or of one that has
- * lost its data, would become the newest, and pruning would delete the good ones.
+ * The id by which a location recognizes its store. Without it, the backups of a test copy, or of a store that has lost
+ * its data, would become the newest, and pruning would delete the good ones.
+ *
+ * 1. A location belongs to the store of its newest backup, and passes to another only with `--take-over`.
+ * 2. Release 0.2 also accepted a store that was restored from the newest backup. That still holds for the backups that
+ *    it wrote, but the original store keeps its right to return.
  *
  * The id is kept in the nodes' data directories, so it is lost with the data. A cluster id would not do: a ring that is
  * founded again with the same addresses has the same one.
  */
 import { createHash, randomInt } from 'node:crypto';
+import type { Plan } from '@torc/server/admin/backup-plan';
 import type { Manifest } from './manifest.ts';
 
 const ID_BYTES = 6;
 
-/**
- * Returns the id for a store that is restored from a location. It is valid there only while `newest` stays the newest
- * backup, so a test copy loses its claim with the original's next backup.
- */
-export function successorId(newest: Manifest): number {
-  return createHash('sha256').update(newest.id).digest().readUIntLE(0, ID_BYTES) || 1;
+/** The fields by which a new manifest names the stores that may add to its location. */
+export type Claim = Required<Pick<Manifest, 'storeId' | 'originalStoreId'>>;
+
+/** Returns the id for a store that is restored from a backup of release 0.2, and `undefined` for a later backup. */
+export function successorId({ id, originalStoreId }: Manifest): number | undefined {
+  if (originalStoreId !== undefined) return undefined;
+  return createHash('sha256').update(id).digest().readUIntLE(0, ID_BYTES) || 1;
 }
 
-/** Returns the one of a store's ids that entitles it to add a backup after `newest`, if any. */
-export function matchingId(storeIds: readonly number[], newest: Manifest): number | undefined {
-  return [newest.storeId, successorId(newest)].find((id) => storeIds.includes(id));
+/** Returns `undefined` unless one of a store's ids entitles it to add a backup after `newest`. */
+export function claimAfter(newest: Manifest, storeIds: readonly number[]): Claim | undefined {
+  const { storeId, originalStoreId = null } = newest;
+  if (storeIds.includes(storeId)) return { storeId, originalStoreId };
+  if (originalStoreId !== null && storeIds.includes(originalStoreId)) return soleClaim(originalStoreId);
+  const successor = storeIds.find((id) => id === successorId(newest));
+  return successor === undefined ? undefined : { storeId: successor, originalStoreId: storeId };
 }
 
-export function randomStoreId(): number {
-  return randomInt(1, 2 ** (8 * ID_BYTES));
+/** Claims a location for one store alone. A store without an id gets a new one. */
+export function soleClaim(storeId: number = randomInt(1, 2 ** (8 * ID_BYTES))): Claim {
+  return { storeId, originalStoreId: null };
+}
+
+export function storeIdText(storeId: number): string {
+  return storeId.toString(16).padStart(2 * ID_BYTES, '0');
+}
+
+/** Tells the user that the store of `plan` does not own a location. */
+export function otherStoreText(location: string, newest: Manifest, { unreachable }: Plan): string {
+  const doubt = unreachable.length === 0 ? '' : ` (unless only ${unreachable.join(', ')} could recognize it)`;
+  return `the newest backup in ${location}, ${newest.id}, is of another store${doubt}`;
 }

@@ -3,8 +3,11 @@ import { countText, renderTable, sizeCell } from '../table.ts';
 import type { Archive } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
 import { type Manifest, partsOf, totalOf } from './manifest.ts';
+import { storeIdText } from './store-id.ts';
 
 export interface Summary extends Pick<Manifest, 'id' | 'base' | 'startedMs' | 'finishedMs' | 'hints' | 'unreachable'> {
+  /** The id of the store that was backed up. */
+  readonly store: string;
   readonly keys: number;
   /** The uncompressed size of the keys and values. */
   readonly dataBytes: number;
@@ -17,6 +20,7 @@ export type Listed = ({ state: 'complete' } & Summary) | { state: 'unfinished' |
 export function summaryOf({
   id,
   base,
+  storeId,
   startedMs,
   finishedMs,
   hints,
@@ -28,6 +32,7 @@ export function summaryOf({
   return {
     id,
     base,
+    store: storeIdText(storeId),
     startedMs,
     finishedMs,
     keys: totalOf(databases, ({ keys }) => keys),
@@ -67,6 +72,7 @@ export function listText(listed: readonly Listed[]): string {
       DATA: sizeCell(summary?.dataBytes),
       ADDED: sizeCell(summary?.addedBytes),
       'BASED ON': summary?.base ?? '-',
+      STORE: summary?.store ?? '-',
     };
   });
   return renderTable(rows);

@@ -1,7 +1,9 @@
 /** `torc backup`: creates, lists, verifies, restores and prunes backups. */
 import process from 'node:process';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
+import type { Plan } from '@torc/server/admin/backup-plan';
 import { parseDatabaseList } from '@torc/server/join/database-list';
+import { AskError } from '@torc/server/net/ask-server';
 import { Archive } from '../backup/archive.ts';
 import { BackupError } from '../backup/backup-error.ts';
 import { BackupCreation } from '../backup/create.ts';
@@ -33,6 +35,9 @@ interface BackupFlags extends NodeFlags {
   readonly keepLayouts: boolean;
   readonly keep?: number;
   readonly dryRun: boolean;
+  readonly allStores: boolean;
+  /** Whether a flag or a variable names the node. */
+  readonly namesNode: boolean;
 }
 
 type Action = (archive: Archive, flags: BackupFlags, link: NodeLink) => Promise<number>;
@@ -47,7 +52,7 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
   return [
     [flag('--full', 'copy everything, instead of the changes since the newest backup'), ['create']],
     [flag('--verify', 'read the backup back before it counts, and copy damaged parts again'), ['create']],
-    [flag('--take-over', 'accept a location whose newest backup is of another store'), ['create']],
+    [flag('--take-over', 'make this store the owner of a location that belongs to another'), ['create']],
     [new Option('--id <id>', 'the backup to use; defaults to the newest'), ['verify', 'restore']],
     [
       new Option('--databases <list>', 'only these, such as 0 or 1,4-6, without users and functions').argParser(
@@ -59,6 +64,7 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
     [flag('--replace', 'accept a target that has keys, and overwrite those that the backup has'), ['restore']],
     [flag('--keep-layouts', "do not shard or unshard the target's databases"), ['restore']],
     [new Option('--keep <count>', 'the number of backups to keep').argParser(wholeIn(1, 1_000_000)), ['prune']],
+    [flag('--all-stores', 'also count and delete the backups of other stores'), ['prune']],
     [flag('--dry-run', 'only show what would be deleted'), ['prune']],
   ];
 }
@@ -95,7 +101,8 @@ export function backupCommand(): Command {
       if (command.getOptionValueSource(option.attributeName()) !== 'cli' || actions.includes(action)) continue;
       command.error(`error: ${option.long} applies only to torc backup ${actions.join(' and ')}`);
     }
-    return reportErrors(() => run(ACTIONS[action], location, flags));
+    const namesNode = ['host', 'port', 'url'].some((name) => (command.getOptionValueSource(name) ?? 'default') !== 'default');
+    return reportErrors(() => run(ACTIONS[action], location, { ...flags, namesNode }));
   });
 }
 
@@ -174,14 +181,28 @@ async function restore(archive: Archive, flags: BackupFlags, link: NodeLink): Pr
   return 0;
 }
 
-async function pruneOld(archive: Archive, flags: BackupFlags): Promise<number> {
-  const { keep, dryRun: isDryRun } = flags;
+async function pruneOld(archive: Archive, flags: BackupFlags, link: NodeLink): Promise<number> {
+  const { keep, dryRun: isDryRun, allStores: isForAllStores } = flags;
   if (keep === undefined) throw new InvalidArgumentError('say how many backups to keep, such as --keep 7');
-  const report = await prune(archive, { keep, isDryRun, nowMs: Date.now() });
+  const plan = flags.namesNode && !isForAllStores ? await planIfAnswered(link) : undefined;
+  const report = await prune(archive, { keep, isDryRun, isForAllStores, plan, nowMs: Date.now() });
   const verb = isDryRun ? 'would delete' : 'deleted';
   const total = `${verb} ${sizeText(report.freedBytes)}, keeping ${countText(report.kept.length, 'backup')}`;
   print(flags, report, [...report.deleted.map((id) => `${verb} ${id}`), total].join('\n'));
+  const otherCount = report.ofOtherStores.length;
+  if (otherCount > 0) warn(`kept ${countText(otherCount, 'backup')} of other stores: --all-stores includes them`);
   return 0;
+}
+
+/** Pruning must work without a node, because it may be needed to free the disk on which the node has stopped. */
+async function planIfAnswered(link: NodeLink): Promise<Plan | undefined> {
+  try {
+    return await link.firstPlan();
+  } catch (error) {
+    if (!(error instanceof AskError)) throw error;
+    warn(`cannot check that the location belongs to the node's store: ${error.message}`);
+    return undefined;
+  }
 }
 
 /**

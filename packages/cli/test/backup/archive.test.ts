@@ -135,6 +135,18 @@ describe('pruning', () => {
     );
   });
 
+  test("keeps another store's backups with their files, unless told to include them", async () => {
+    const { archive, target } = copy();
+    const id = newId(await archive.folders(), 0);
+    const ofOtherStore = { ...(await archive.manifest(incremental)), id, storeId: 1, shares: [] };
+    await target.put(`${id}/manifest`, [manifestBytes(ofOtherStore)]);
+    const report = { kept: [id], ofOtherStores: [full, incremental], deleted: [], freedBytes: 0 };
+    assert.deepEqual(await prune(archive, KEEP_ONE), report);
+    assert.equal(target.files.size, 7);
+    assert.deepEqual((await prune(archive, { ...KEEP_ONE, isForAllStores: true })).deleted, [full, incremental]);
+    assert.equal(target.files.size, 1);
+  });
+
   test('deletes nothing while a backup runs, and deletes one that was abandoned', async () => {
     const { archive, target } = copy();
     const id = newId(await archive.folders(), 0);

@@ -170,7 +170,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
     await sh('torc backup restore tls', target);
     assert.match(await sh('torc backup create tls', target, 2), /NOAUTH/);
     assert.match(
-      await sh('torc backup create tls', target, 0, { TORC_USER: 'backup', TORC_PASSWORD: 'password' }),
+      await sh('torc backup create tls --take-over', target, 0, { TORC_USER: 'backup', TORC_PASSWORD: 'password' }),
       /: 200 keys/,
     );
   });

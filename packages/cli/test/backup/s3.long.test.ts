@@ -65,7 +65,7 @@ test('stores backups in S3', { skip: minio === undefined && 'needs minio: set TO
   await torc(`create ${location}`, source, 0, s3);
   await send(source, ['DEL', 'list']);
   await torc(`create ${location}`, source, 0, s3);
-  assert.match(await torc(`prune ${location} --keep 1`, 1, 0, s3), /^deleted \S+Z-\S+\n.*keeping 1 backup/);
+  assert.match(await torc(`prune ${location} --keep 1`, source, 0, s3), /^deleted \S+Z-\S+\n.*keeping 1 backup/);
   await torc(`restore ${location}`, target, 0, s3);
   assertSame(await contentsOf(target), await contentsOf(source));
   // A listing has at most 1,000 objects per page.

@@ -93,7 +93,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     await send(target, ['FLUSHALL']);
     await torc(`restore store --id ${first.id} --databases 1`, target);
     assertSame(await contentsOf(target), new Map([...original].filter(([key]) => key.startsWith('1 '))));
-    assert.match(await torc('prune store --keep 1', 1), new RegExp(`deleted ${first.id}\ndeleted ${second.id}\n`));
+    assert.match(await torc('prune store --keep 1', source), new RegExp(`deleted ${first.id}\ndeleted ${second.id}\n`));
     await send(target, ['FLUSHALL']);
     await torc('restore store', target);
     assertSame(await contentsOf(target), await contentsOf(source));
@@ -123,17 +123,10 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     await torc('verify flipped', 1);
   });
 
-  test('a location accepts only its own store, or one that was restored from it', async () => {
-    cpSync(join(place.folder, 'store'), join(place.folder, 'owned'), { recursive: true });
-    const before = readdirSync(join(place.folder, 'owned'));
-    const successor = await place.node();
-    assert.match(await torc('create owned', successor, 1), /is of another store\n.*restore it first/);
-    assert.deepEqual(readdirSync(join(place.folder, 'owned')), before);
-    await torc('restore owned', successor);
-    await torc('create owned', successor);
-    await torc('create owned', source, 1);
-    await torc('create owned --take-over', source);
-    await torc('create owned', successor, 1);
+  test('a location refuses a store that has lost its data', async () => {
+    const before = readdirSync(join(place.folder, 'store'));
+    assert.match(await torc('create store', await place.node(), 1), /is of another store\n.*restore it first/);
+    assert.deepEqual(readdirSync(join(place.folder, 'store')), before);
   });
 
   test('restores the backup of format 1', async () => {
@@ -185,7 +178,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     await send(source, ['ACL', 'SETUSER', ...user.trim().split(' ').slice(1)]);
     await send(target, ['FLUSHALL']);
     const run = (lines: string, environment = {}): Promise<Ran> =>
-      place.sh(`set -e\n${lines.replace('7379', String(source)).replace('7380', String(target))}`, 1, environment);
+      place.sh(`set -e\n${lines.replace('7379', String(source)).replace('7380', String(target))}`, source, environment);
     const beganSeconds = Date.now() / 1000;
     for (const { code, err } of [
       await run(backUp, { TORC_USER: 'backup', TORC_PASSWORD: 'password' }),

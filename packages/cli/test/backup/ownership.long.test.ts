@@ -1,0 +1,79 @@
+/** Runs `torc backup` for two stores that share a location: an original, and a copy that was restored from it. */
+import assert from 'node:assert/strict';
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { Place } from '@torc/testkit/processes/running-torc';
+import { Archive } from '../../src/backup/archive.ts';
+import { DirectoryTarget } from '../../src/backup/directory-target.ts';
+import { manifestBytes } from '../../src/backup/manifest.ts';
+import { send } from './contents.ts';
+
+describe('a location of backups', { timeout: 600_000 }, () => {
+  const place = new Place();
+  let original = 0;
+  let first: string[] = [];
+
+  async function torc(line: string, port: number, code = 0): Promise<string> {
+    const ran = await place.sh(`torc backup ${line}`, port);
+    assert.equal(ran.code, code, `${line}\n${ran.text}${ran.err}`);
+    return ran.text + ran.err;
+  }
+
+  const archiveAt = (location: string): Archive => new Archive(new DirectoryTarget(join(place.folder, location)));
+  const idsIn = async (location: string): Promise<string[]> =>
+    (await archiveAt(location).folders()).filter(({ state }) => state === 'complete').map(({ id }) => id);
+  const copyTo = (location: string): void =>
+    cpSync(join(place.folder, 'first'), join(place.folder, location), { recursive: true });
+
+  async function restoredAndFlushed(location: string): Promise<number> {
+    const copy = await place.node();
+    await torc(`restore ${location}`, copy);
+    await send(copy, ['FLUSHALL']);
+    return copy;
+  }
+
+  before(async () => {
+    original = await place.node();
+    for (const value of ['1', '2']) {
+      await send(original, ['SET', 'key', value]);
+      await torc('create first', original);
+    }
+    first = await idsIn('first');
+  });
+  after(() => place.remove());
+
+  test('passes to a restored copy only with --take-over, and keeps the earlier backups', async () => {
+    copyTo('shared');
+    const copy = await restoredAndFlushed('shared');
+    assert.match(await torc('create shared', copy, 1), /is of another store\n.*--take-over/);
+    assert.match(await torc('prune shared --keep 1', copy, 1), /is of another store, so nothing was deleted/);
+    assert.deepEqual(await idsIn('shared'), first);
+
+    await torc('create shared --take-over', copy);
+    await torc('create shared', original, 1);
+    await torc('create shared', copy);
+    const newest = (await idsIn('shared')).at(-1);
+    assert.match(await torc('prune shared --keep 1', copy), /kept 2 backups of other stores.*--all-stores/);
+    assert.deepEqual(await idsIn('shared'), [...first, newest]);
+    await torc(`verify shared --id ${first[1]}`, copy);
+    await torc('prune shared --keep 1 --all-stores', original);
+    assert.deepEqual(await idsIn('shared'), [newest]);
+  });
+
+  test('that release 0.2 wrote accepts a restored copy, until the original returns', async () => {
+    copyTo('old');
+    const archive = archiveAt('old');
+    for (const id of first) {
+      const { originalStoreId: _, ...manifest } = await archive.manifest(id);
+      await archive.target.put(`${id}/manifest`, [manifestBytes(manifest)]);
+    }
+    const copy = await restoredAndFlushed('old');
+    await torc('create old', copy);
+    await torc('create old', copy);
+    await torc('prune old --keep 2', copy);
+    assert.deepEqual((await idsIn('old')).slice(0, -2), first);
+    await torc('create old', original);
+    await torc('create old', copy, 1);
+  });
+});
