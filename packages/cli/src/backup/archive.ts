@@ -68,7 +68,10 @@ export class Archive {
   }
 
   /** Yields the manifests that can be read, newest first. `onDamaged` receives a message for each other one. */
-  async *intactManifests(folders: readonly Folder[], onDamaged: (message: string) => void): AsyncGenerator<Manifest, void> {
+  async *intactManifests(
+    folders: readonly Folder[],
+    onDamaged: (message: string) => void,
+  ): AsyncGenerator<Manifest, void> {
     for (const { id } of folders.filter(({ state }) => state === 'complete').reverse()) {
       try {
         yield await this.manifest(id);

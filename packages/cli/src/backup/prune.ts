@@ -67,7 +67,12 @@ export async function prune(archive: Archive, options: PruneOptions): Promise<Pr
     await inParallel(files, FILES_AT_ONCE, ({ name }) => archive.target.delete(name));
   }
   const deleted = own.filter(({ id, state }) => state !== 'no-manifest' && !kept.includes(id)).map(({ id }) => id);
-  return { kept, ofOtherStores: [...foreign.keys()].reverse(), deleted, freedBytes: totalOf(unneeded, ({ sizeBytes }) => sizeBytes) };
+  return {
+    kept,
+    ofOtherStores: [...foreign.keys()].reverse(),
+    deleted,
+    freedBytes: totalOf(unneeded, ({ sizeBytes }) => sizeBytes),
+  };
 }
 
 function namesIn(folders: readonly Folder[]): string {

@@ -101,7 +101,9 @@ export function backupCommand(): Command {
       if (command.getOptionValueSource(option.attributeName()) !== 'cli' || actions.includes(action)) continue;
       command.error(`error: ${option.long} applies only to torc backup ${actions.join(' and ')}`);
     }
-    const namesNode = ['host', 'port', 'url'].some((name) => (command.getOptionValueSource(name) ?? 'default') !== 'default');
+    const namesNode = ['host', 'port', 'url'].some(
+      (name) => (command.getOptionValueSource(name) ?? 'default') !== 'default',
+    );
     return reportErrors(() => run(ACTIONS[action], location, { ...flags, namesNode }));
   });
 }

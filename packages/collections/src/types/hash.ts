@@ -28,6 +28,8 @@ export class Hash {
   readonly nowMs: number;
   /** The expiry of the hash's record when it was opened, or 0. */
   readonly recordExpiresAtMs: number;
+  /** Called when a result depends on the expiry of a field, or without an argument on that of all expired fields. */
+  onExpired: ((field?: Span) => void) | undefined;
   readonly #expiries: FieldExpiries;
 
   constructor(collection: Collection, nowMs: number, recordExpiresAtMs = 0) {
@@ -40,7 +42,14 @@ export class Hash {
 
   /** Counts the live fields, in O(log n). */
   count(): number {
-    return this.map.count - this.#expiries.countUntil(this.nowMs);
+    const expiredCount = this.#expiries.countUntil(this.nowMs);
+    if (expiredCount > 0) this.onExpired?.();
+    return this.map.count - expiredCount;
+  }
+
+  /** Whether no live field is left. It does not call `onExpired`, because the caller then deletes the whole hash. */
+  isEmpty(): boolean {
+    return this.map.count === this.#expiries.countUntil(this.nowMs);
   }
 
   /** Counts the live fields that have an expiry. */
@@ -57,8 +66,9 @@ export class Hash {
   }
 
   isExpired(field: Span): boolean {
-    const expiresAtMs = this.#expiries.get(field);
-    return expiresAtMs !== 0 && expiresAtMs <= this.nowMs;
+    if (!this.#isExpired(field)) return false;
+    this.onExpired?.(field);
+    return true;
   }
 
   /** Returns the expiry of a live field, or 0 if it has none. */
@@ -73,7 +83,7 @@ export class Hash {
 
   /** Sets a value. A live field keeps its expiry. Returns whether the field was added. */
   set(field: Span, value: Span): boolean {
-    if (this.isExpired(field)) this.#remove(field);
+    this.deleteIfExpired(field);
     return this.map.set(field, value);
   }
 
@@ -83,6 +93,10 @@ export class Hash {
     this.map.remove();
     this.#expiries.set(field, 0);
     return true;
+  }
+
+  deleteIfExpired(field: Span): void {
+    if (this.#isExpired(field)) this.#remove(field);
   }
 
   /** Deletes up to `maxCount` expired fields, the oldest first, and returns their number. */
@@ -96,6 +110,11 @@ export class Hash {
   updateLifetime(): number {
     const lastFieldMs = this.#expiries.count === this.map.count ? this.#expiries.latestMs() : 0;
     return setLastFieldExpiry(this.collection, lastFieldMs, this.recordExpiresAtMs);
+  }
+
+  #isExpired(field: Span): boolean {
+    const expiresAtMs = this.#expiries.get(field);
+    return expiresAtMs !== 0 && expiresAtMs <= this.nowMs;
   }
 
   #remove(field: Span): void {

@@ -8,6 +8,7 @@ import { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { argText, hasWord, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { openAnyCollection } from '../collection-access.ts';
+import { openedHash } from '../hashes/hash-access.ts';
 import { countLookup } from '../key-access.ts';
 import { sliced, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
@@ -44,6 +45,8 @@ const dump: Row = {
     const { live } = view;
     countLookup(call, 1, live);
     if (!live) return reply.null();
+    // The payload omits all expired fields, and counting them reports that.
+    if (collection !== undefined && view.type === HASH) openedHash(call, 1, collection, options.nowMs).count();
     const out = new RdbOutput();
     const next = yield* serialize(call, collection, options, out, 0, MAX_PAYLOAD_BYTES - TRAILER_BYTES);
     if (next !== undefined) return reply.error(`ERR the payload exceeds ${MAX_PAYLOAD_BYTES} bytes: use torc export`);

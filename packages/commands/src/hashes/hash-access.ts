@@ -1,9 +1,11 @@
 /** Opens hashes, and completes their changes. */
 import { HASH } from '@torc/base/record/value-type';
+import type { Collection } from '@torc/collections/collection';
 import { Hash, HASH_SHAPE } from '@torc/collections/types/hash';
 import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
+import type { ExpiredFields } from '@torc/node/store/expired-fields';
 import type { Call } from '../call.ts';
-import { lookUpCollection, newCollection, openCollection } from '../collection-access.ts';
+import { argSpan, lookUpCollection, newCollection, openCollection } from '../collection-access.ts';
 import { VisibleEntries } from '../elements/visible-entries.ts';
 import { removeKey, writeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
@@ -28,7 +30,19 @@ function open(call: Call, opener: typeof openCollection): Hash | undefined {
   // The clock is read first, so that a record that has not expired has a live field at this time.
   const nowMs = call.node.wallMs();
   const collection = opener(call, 1, HASH_SHAPE);
-  return collection === undefined ? undefined : new Hash(collection, nowMs, call.view.expiresAtMs);
+  return collection === undefined ? undefined : openedHash(call, 1, collection, nowMs);
+}
+
+/**
+ * Wraps the collection that was just opened for argument `arg`, after `nowMs` was read. A leader deletes the expired
+ * fields that the command finds in it before it replies.
+ */
+export function openedHash(call: Call, arg: number, collection: Collection, nowMs: number): Hash {
+  const hash = new Hash(collection, nowMs, call.view.expiresAtMs);
+  let found: ExpiredFields | undefined;
+  hash.onExpired = (field) =>
+    (found ??= call.node.running.foundExpiredFields(call.db, argSpan(call, arg), nowMs))?.add(field);
+  return hash;
 }
 
 export function liveFields(hash: Hash): VisibleEntries {
@@ -42,7 +56,7 @@ export function finishChange(call: Call, hash: Hash, event: KeyEvent, secondEven
   if (hash.deleteExpired(EXPIRED_PER_WRITE) > 0) notify(call, 'hexpired', 1);
   notify(call, event, 1);
   if (secondEvent !== undefined) notify(call, secondEvent, 1);
-  if (hash.count() === 0) {
+  if (hash.isEmpty()) {
     collection.releaseIfEmpty();
     if (removeKey(call, 1)) notify(call, 'del', 1);
     return;

@@ -1,4 +1,4 @@
-/** The commands that read a hash. They skip expired fields, and never delete them. */
+/** The commands that read a hash. They skip expired fields. */
 import type { Span } from '@torc/collections/pages/span';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';

@@ -6,12 +6,12 @@ import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
 import { HASH, STRING } from '@torc/base/record/value-type';
 import { Span } from '@torc/collections/pages/span';
-import { Hash } from '@torc/collections/types/hash';
 import { isUnsharded } from '@torc/node/request';
 import { argsFrom } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argSpan, openAnyCollection } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
+import { openedHash } from '../hashes/hash-access.ts';
 import { countLookup } from '../key-access.ts';
 
 const OTHER_SLOT =
@@ -55,7 +55,8 @@ export class KeyPattern {
     countLookup(lookup, 0, live);
     if (!live) return undefined;
     if (this.#field === undefined) return type === STRING ? latin1Text(bytes, valueStart, valueEnd) : undefined;
-    const value = collection !== undefined && type === HASH ? new Hash(collection, nowMs).get(this.#field) : undefined;
+    const value =
+      collection !== undefined && type === HASH ? openedHash(lookup, 0, collection, nowMs).get(this.#field) : undefined;
     return value === undefined ? undefined : textOf(value);
   }
 }

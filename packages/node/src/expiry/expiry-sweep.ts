@@ -74,6 +74,11 @@ export class ExpirySweep {
     this.#wake();
   }
 
+  /** See `ExpiryScope.confirmTime`. */
+  confirmTime(ownMs: number): Promise<number> {
+    return this.#scope.confirmTime(ownMs);
+  }
+
   /** Call when a batch was rolled back, because it may have contained the tombstones of expired keys. */
   onRefused(): void {
     this.#isIncomplete = true;

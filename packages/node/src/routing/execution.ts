@@ -6,13 +6,12 @@
  *    failovers. If its reply is small, the reply is replicated with the changes, so that a later leader can return it.
  * 3. A command is not started after its deadline, or if it was sent before this node became leader. Its sender may
  *    already have retried it elsewhere.
- * 4. A command that finds an expired value deletes it, and replies only when the deletion is committed. The value then
- *    stays deleted even if the next leader's clock is behind.
+ * 4. A command that finds an expired value or hash field deletes it, and replies only when the deletion is committed.
+ *    It then stays deleted even if the next leader's clock is behind.
  * 5. A long script or command runs outside this class, on held keys. It is then executed again, and applies its
  *    writes in one turn. Meanwhile the senders of waiting commands get reports, which extend their deadlines.
  */
 import { ByteRange } from '@torc/base/byte-range';
-import type { ChangeRange } from '@torc/cluster/replication/changes';
 import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
 import { requestIdText } from '@torc/cluster/replication/request-log';
 import type { Leadership } from '@torc/cluster/leadership';
@@ -23,6 +22,7 @@ import type { NodeParts } from '../node-parts.ts';
 import type { EngineCopies } from '../replication/engine-copies.ts';
 import type { AppendBatches } from '../replication/append-batches.ts';
 import { type CommandResult, type CommandRunner, isCopyCount } from '../request.ts';
+import { ExpiredDeletes } from './expired-deletes.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
 import type { Routes } from './routes.ts';
 import { SerialMap } from './serial-map.ts';
@@ -46,6 +46,14 @@ export interface ExecutionParts {
 
 export type ExpireOutcome = 'done' | 'not-leader' | 'refused';
 
+/** A command that has run, and whose reply waits. */
+interface Ran {
+  /** The append that must be committed first, or 0. */
+  readonly number: number;
+  readonly hasChanges: boolean;
+  readonly endedMs: number;
+}
+
 const NONE: readonly Quorum[] = [];
 
 /** The interval between reports about a long script. It is below the time after which a silent leader is suspected. */
@@ -55,6 +63,7 @@ const REPORT_MS = 100;
 const START_WITHIN_MS = 2000;
 
 export class Execution {
+  readonly expiredDeletes: ExpiredDeletes;
   readonly #parts: ExecutionParts;
   /**
    * Requests that are waiting for replication, keyed by the token with which the protocol will report their outcome.
@@ -72,6 +81,7 @@ export class Execution {
 
   constructor(parts: ExecutionParts) {
     this.#parts = parts;
+    this.expiredDeletes = new ExpiredDeletes(parts.node, (partition, work) => this.#write(partition, work));
     this.#repeatsScripts = parts.node.ports.probe.planted('script-runs-twice-after-failover');
   }
 
@@ -88,6 +98,7 @@ export class Execution {
   steppedDown(partition: number): void {
     this.#servedSinceMs.delete(partition);
     this.#parts.node.holds.closeAll('outdated', partition);
+    this.expiredDeletes.abandon(partition);
   }
 
   /**
@@ -120,26 +131,17 @@ export class Execution {
    * committed.
    */
   expire(partition: number, key: EngineKey, cutoffMs: number): ExpireOutcome {
-    const leadership = this.#parts.leadership();
-    if (leadership?.canRun(partition) !== true || !this.#parts.routes.hasMajority(partition)) return 'not-leader';
-    this.#parts.wake();
-    return this.#expire(leadership, partition, key, cutoffMs) === false ? 'refused' : 'done';
+    let isAccepted = false as boolean;
+    if (!this.writeAside(partition, () => (isAccepted = this.#parts.node.expirer.expire(key, cutoffMs))))
+      return 'not-leader';
+    return isAccepted ? 'done' : 'refused';
   }
 
   /** Runs `work` and replicates its writes, without waiting for their commit. Returns false if it is not the leader. */
   writeAside(partition: number, work: () => void): boolean {
-    const { copies, appends, routes } = this.#parts;
-    const leadership = this.#parts.leadership();
-    if (leadership?.canRun(partition) !== true || !routes.hasMajority(partition)) return false;
-    this.#parts.wake();
-    copies.begin();
-    try {
-      work();
-    } finally {
-      const changes = copies.written();
-      if (changes !== undefined) appends.wrote(copies.batch, leadership.wrote(partition, changes));
-    }
-    return true;
+    if (this.#parts.leadership()?.canRun(partition) !== true || !this.#parts.routes.hasMajority(partition))
+      return false;
+    return this.#write(partition, work) !== undefined;
   }
 
   /** Call when the append that this command was waiting for is committed. */
@@ -173,6 +175,7 @@ export class Execution {
   leaveAll(): void {
     this.#servedSinceMs.clear();
     this.#parts.node.holds.closeAll('outdated');
+    this.expiredDeletes.abandon();
     this.#waiting.forEach((_, token) => this.left(token));
   }
 
@@ -184,6 +187,7 @@ export class Execution {
     const loading = [...this.#loading.values()];
     this.#loading.clear();
     this.#parts.node.holds.closeAll('outdated');
+    this.expiredDeletes.abandon();
     for (const request of loading) request.end('elsewhere');
   }
 
@@ -200,26 +204,42 @@ export class Execution {
     }
     const endedMs = result?.endedMs ?? nowMs;
     if (result !== undefined) request.ran(result);
-    if (changes !== undefined) {
+    const hasChanges = changes !== undefined;
+    let number: number;
+    if (hasChanges) {
       const id = this.#repeatsScripts && result?.ranScript === true ? undefined : request;
-      const written = leadership.wrote(partition, changes, id, result && this.#keptReply(result));
-      appends.wrote(copies.batch, written);
-      request.number = Math.max(written, this.#bury(leadership, partition, expired));
-      leadership.whenWritten(partition, request.number, this.#token(request));
+      number = leadership.wrote(partition, changes, id, result && this.#keptReply(result));
+      appends.wrote(copies.batch, number);
+    } else number = appends.appendOf(result?.pendingBatch ?? 0);
+    if (expired === undefined) this.#answerAfter(leadership, request, { number, hasChanges, endedMs });
+    else this.#answerAfterDeleting(leadership, request, { number, hasChanges, endedMs }, expired);
+    return endedMs;
+  }
+
+  #answerAfterDeleting(leadership: Leadership, request: ForwardedRequest, ran: Ran, expired: EngineKey[]): void {
+    this.expiredDeletes.deleteAll(request.partition, expired, (number) => {
+      if (number === undefined) request.end(ran.hasChanges ? 'left' : 'elsewhere');
+      else this.#answerAfter(leadership, request, { ...ran, number: Math.max(ran.number, number) });
+    });
+  }
+
+  #answerAfter(leadership: Leadership, request: ForwardedRequest, { number, hasChanges, endedMs }: Ran): void {
+    const { partition } = request;
+    if (hasChanges) {
+      request.number = number;
+      leadership.whenWritten(partition, number, this.#token(request));
     } else if (leadership.canRun(partition)) {
-      const seen = Math.max(appends.appendOf(result?.pendingBatch ?? 0), this.#bury(leadership, partition, expired));
       const isStrict = isConfirmed(request.level);
       // A read that has nothing to wait for can be answered at once, unless it comes from this node's own client. A
       // synchronous reply would make that client's next command start re-entrantly, inside this call.
-      const mayEndNow = seen === 0 && !isStrict && request.node !== node.identity.actor;
+      const mayEndNow = number === 0 && !isStrict && request.node !== this.#parts.node.identity.actor;
       if (mayEndNow && leadership.isSure(partition, endedMs)) this.#answer(request);
-      else leadership.whenRead(partition, seen, this.#token(request), isStrict, endedMs);
+      else leadership.whenRead(partition, number, this.#token(request), isStrict, endedMs);
     } else {
       // This node can no longer serve the partition, because the command read a damaged storage block. Return the
       // command to its sender, which retries it on the next leader.
       request.end('elsewhere');
     }
-    return endedMs;
   }
 
   /** Returns the reply to replicate with a command's changes, if a retry needs it and it is not too long. */
@@ -254,42 +274,23 @@ export class Execution {
     leadership.whenRead(partition, request.number, this.#token(request), false, nowMs);
   }
 
-  /**
-   * Deletes the expired values that a command found. Returns the number of the replication append that carries the
-   * tombstones, or 0 if there is none.
-   */
-  #bury(leadership: Leadership, partition: number, expired: readonly EngineKey[] | undefined): number {
-    return expired === undefined ? 0 : this.#buryAll(leadership, partition, expired);
-  }
-
-  #buryAll(leadership: Leadership, partition: number, expired: readonly EngineKey[]): number {
-    const { clock, engine } = this.#parts.node;
+  /** See `ReplicatedWrite`. */
+  #write(partition: number, work: () => void): number | undefined {
+    const { copies, appends } = this.#parts;
+    const leadership = this.#parts.leadership();
+    if (leadership?.canRun(partition) !== true) return undefined;
+    this.#parts.wake();
     let number = 0;
-    // If the engine rejects the deletion of an expired value, continue anyway, so that reads still work on a completely
-    // full disk.
-    for (const key of expired) {
-      number = engine.withLoaded(() => this.#expire(leadership, partition, key, clock.wallMs())) || number;
-    }
-    return number;
-  }
-
-  /**
-   * Deletes a key's expired values. Returns the number of the replication append that carries the tombstone, 0 if
-   * nothing has expired, or false if the engine rejected the write.
-   */
-  #expire(leadership: Leadership, partition: number, key: EngineKey, cutoffMs: number): number | false {
-    const { copies, appends, node } = this.#parts;
-    let isAccepted: boolean;
-    let changes: ChangeRange | undefined;
     copies.begin();
     try {
-      isAccepted = node.expirer.expire(key, cutoffMs);
+      work();
     } finally {
-      changes = copies.written();
+      const changes = copies.written();
+      if (changes !== undefined) {
+        number = leadership.wrote(partition, changes);
+        appends.wrote(copies.batch, number);
+      }
     }
-    if (changes === undefined) return isAccepted && 0;
-    const number = leadership.wrote(partition, changes);
-    appends.wrote(copies.batch, number);
     return number;
   }
 

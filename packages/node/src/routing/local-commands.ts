@@ -13,6 +13,7 @@ import type { Engine } from '@torc/storage/engine';
 import type { LeaderRing } from '../replication/leader-ring.ts';
 import type { LocalApi } from '../request.ts';
 import type { RunningCommand } from '../store/running-command.ts';
+import type { ExpiredDeletes } from './expired-deletes.ts';
 import type { RequestCounts } from './request-counts.ts';
 
 export interface LocalParts {
@@ -22,6 +23,7 @@ export interface LocalParts {
   /** The commands that are waiting for a leader, by partition. */
   readonly held: ReadonlyMap<number, unknown>;
   readonly counts: RequestCounts;
+  readonly expiredDeletes: Pick<ExpiredDeletes, 'deleteSome'>;
   /**
    * Reports that the writes in commit log batch `batch` will be sent to the followers in the replication message whose
    * sequence number is `number`.
@@ -100,6 +102,8 @@ export class LocalCommands implements LocalApi {
       this.#batch = engine.openBatch;
       this.#parts.onAppend(this.#batch, number);
     }
+    // The deletions join the command's log batch, for which its reply waits.
+    if (running.expired !== undefined) this.#parts.expiredDeletes.deleteSome(this.#partition, running.expired);
     counts.localWrites += 1;
     return true;
   }

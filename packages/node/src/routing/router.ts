@@ -142,6 +142,7 @@ export class Router implements LeaderApi, ReplicationObserver {
       leaders,
       held: this.#commands.held,
       counts: this.counts,
+      expiredDeletes: this.#execution.expiredDeletes,
       onAppend: (batch, number) => {
         parts.appends.wrote(batch, number);
         parts.wake();

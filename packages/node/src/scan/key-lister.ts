@@ -7,9 +7,10 @@
  * leader could roll back.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
-import { winnerType } from '@torc/base/record/single';
+import { winnerIsTombstone, winnerType } from '@torc/base/record/single';
 import { arcOf } from '@torc/cluster/ring/doubling';
 import type { Engine } from '@torc/storage/engine';
+import { EngineKey } from '@torc/storage/key';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { LeaderRing } from '../replication/leader-ring.ts';
 import { CallbackRequest } from '../request.ts';
@@ -41,6 +42,7 @@ export type KeysAsk = Extract<Ask, { kind: 'list-keys' | 'list-typed-keys' }>;
 interface ScannedNode {
   readonly engine: Engine;
   isLive(walk: RecordWalk): boolean;
+  wallMs(): number;
   whileOpen<T>(work: Promise<T>): Promise<T>;
 }
 
@@ -110,7 +112,17 @@ function partitionsOf({ leaders }: ScanParts, { bucket, ranges }: KeysAsk): numb
   return partitions;
 }
 
-async function walkPage({ clock, cursors, node }: ScanParts, ask: KeysAsk, deadlineMs: number): Promise<Answer> {
+/** The confirmation of the page commits the deletion, so an omitted key cannot return under a slower clock. */
+function deleteIfExpired({ leaders, node, router }: ScanParts, walk: RecordWalk): void {
+  if (winnerIsTombstone(walk.recordBytes, walk.recordStart)) return;
+  const { bucket, bytes, start, end, position } = walk.key;
+  const key = new EngineKey().aim(bucket, bytes.slice(start, end), 0, end - start);
+  const partition = leaders.partitions.at(bucket, position);
+  if (partition !== undefined) node.engine.withLoaded(() => router.expire(partition, key, node.wallMs()));
+}
+
+async function walkPage(parts: ScanParts, ask: KeysAsk, deadlineMs: number): Promise<Answer> {
+  const { clock, cursors, node } = parts;
   const { bucket, limit, place, ranges } = ask;
   const first = firstCursor(ranges[0]?.from ?? 0) + place;
   const page = new KeyPage(Math.max(limit, TAG_KEYS), PAGE_BYTES);
@@ -138,7 +150,10 @@ async function walkPage({ clock, cursors, node }: ScanParts, ask: KeysAsk, deadl
         position = walk.key.position;
         const cursor = cursors.of(walk.key);
         const hasType = ask.kind === 'list-keys' || ask.type === winnerType(walk.recordBytes, walk.recordStart);
-        if (cursor >= first && cursor < page.next && hasType && node.isLive(walk)) page.add(cursor, walk.place().key);
+        if (cursor >= first && cursor < page.next && hasType) {
+          if (node.isLive(walk)) page.add(cursor, walk.place().key);
+          else if (!ask.fromCopy) deleteIfExpired(parts, walk);
+        }
         records += 1;
         if (records % PAUSE_EVERY !== 0) continue;
         if (page.length > 2 * PEER_LIMITS.pageEntries)

@@ -47,8 +47,13 @@ export class Expirer {
    * or a long script or command holds the key. Throws `NEEDS_LOAD` as `Engine.read` does, and nothing has changed then.
    */
   expire(key: EngineKey, cutoffMs: number): boolean {
-    const view = this.#view;
     if (this.#holds.isHeld(key.bucket, key.position)) return false;
+    return this.expireEvenIfHeld(key, cutoffMs);
+  }
+
+  /** Like `expire`, for a key that a client has been told is gone. A long command that has read it runs again. */
+  expireEvenIfHeld(key: EngineKey, cutoffMs: number): boolean {
+    const view = this.#view;
     try {
       if (!this.#engine.readForWrite(key, view)) return true;
       if (siblingCount(view.bytes, view.start) > 1) this.#expireSiblings(key, cutoffMs);

@@ -183,6 +183,7 @@ export class RecordStore {
     if (!this.#engine.read(key, view)) return false;
     const { bytes, start } = view;
     into.pendingBatch = view.pendingBatch;
+    if (siblingCount(bytes, start) > 1 && this.running.isOn) this.#noteExpiredSiblings(key);
     if (winnerIsTombstone(bytes, start)) return this.#readBehindWinner(key, into);
     const words = view.from === FROM_ACTIVE ? this.#engine.memtable.wordsOf(view.ref) : undefined;
     const expiresAtMs = words === undefined ? winnerExpiresAtMs(bytes, start) : winnerExpiresIn(words, start);
@@ -215,6 +216,15 @@ export class RecordStore {
     const { bytes, start, end } = this.#view;
     if (siblingCount(bytes, start) === 1) return false;
     return into.show(this.live(bucket, decodeRecord(bytes, start, end))[0], into.pendingBatch);
+  }
+
+  /** A command can also see that a version behind the winner has expired. */
+  #noteExpiredSiblings(key: EngineKey): void {
+    if (!this.#siblingBuckets.has(key.bucket)) return;
+    const { bytes, start, end } = this.#view;
+    const hasExpired = ({ tombstone, expiresAtMs = 0 }: Sibling): boolean =>
+      tombstone !== true && this.hasExpired(expiresAtMs);
+    if (decodeRecord(bytes, start, end).siblings.slice(1).some(hasExpired)) this.running.foundExpired(key);
   }
 
   /** Whether an expiry time has passed. An `expiresAtMs` of 0 means never. */

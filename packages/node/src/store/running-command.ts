@@ -7,9 +7,11 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { Refusal } from '@torc/base/errors';
 import { type ChangeRange, changesIn, rangeOf } from '@torc/cluster/replication/changes';
 import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
+import type { Span } from '@torc/collections/pages/span';
 import { ENTRY_HEADER_BYTES, ENTRY_STATE } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, FIRST_SYSTEM_BUCKET, KEY_PREFIX_BYTES } from '@torc/storage/key';
+import { ExpiredFields } from './expired-fields.ts';
 
 /**
  * Maximum total size of the records that one command writes. They must fit into one replication message. The margin of
@@ -38,7 +40,7 @@ export class RunningCommand {
    * because its further writes would not be replicated.
    */
   isHalted = false;
-  /** The keys that the most recent command read and found to be expired, or `undefined` if there were none. */
+  /** The keys, or `ExpiredFields`, that the most recent command found expired, or `undefined` if there were none. */
   expired: EngineKey[] | undefined;
   /** Called if the commit log is about to write its current batch to disk in the middle of this command. */
   onCut: () => void = () => {};
@@ -92,10 +94,22 @@ export class RunningCommand {
     return this.#copied && rangeOf(this.#copied.written);
   }
 
-  foundExpired({ bucket, bytes, start, end }: EngineKey): void {
+  foundExpired(key: EngineKey): void {
     if (!this.isOn) return;
+    const { bucket, bytes, start, end } = key;
     this.expired ??= [];
-    this.expired.push(new EngineKey().aim(bucket, bytes.slice(start, end), 0, end - start));
+    this.expired.push(
+      key instanceof ExpiredFields ? key : new EngineKey().aim(bucket, bytes.slice(start, end), 0, end - start),
+    );
+  }
+
+  /** Returns the list for the expired fields of a hash that was read at `nowMs`, or `undefined` if none is needed. */
+  foundExpiredFields(db: number, { bytes, start, end }: Span, nowMs: number): ExpiredFields | undefined {
+    if (!this.isOn) return undefined;
+    const fields = new ExpiredFields(nowMs);
+    fields.aim(db, bytes.slice(start, end), 0, end - start);
+    this.foundExpired(fields);
+    return fields;
   }
 
   /**

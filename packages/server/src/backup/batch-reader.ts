@@ -44,7 +44,7 @@ export class BatchReader {
   readonly #node: TorcNode;
   readonly #snapshot: Snapshot;
   readonly #pool: BufferPool;
-  readonly #wallMs: number;
+  #wallMs: number;
   /** These read past the block cache, so that a backup does not evict the blocks that clients use. */
   readonly #keyBlocks: ScanBlocks;
   readonly #pageBlocks: ScanBlocks;
@@ -52,7 +52,7 @@ export class BatchReader {
   #recordCount = 0;
   #pauseAtBytes = SLICE_BYTES;
 
-  /** Values count as expired by the time of this call. */
+  /** Values count as expired by the time of this call, as far as another member's clock confirms it. */
   constructor(node: TorcNode, snapshot: Snapshot, pool: BufferPool) {
     this.#node = node;
     this.#snapshot = snapshot;
@@ -66,6 +66,7 @@ export class BatchReader {
 
   /** Throws a `DamageError` or a `DiskError` if the records cannot be read. The caller should release each batch. */
   async *batches({ databases, first, last }: Share): Batches {
+    this.#wallMs = await this.#node.confirmTime(this.#wallMs);
     for (const db of databases) {
       const keepsSiblings = this.#node.buckets.some((one) => one.db === db && one.conflict === 'siblings');
       const walk = new RecordWalk(this.#node.engine, this.#snapshot, positionRange(db, first, last), this.#keyBlocks);

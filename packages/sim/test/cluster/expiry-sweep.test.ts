@@ -4,8 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { BufferPool } from '@torc/base/buffer-pool';
 import { TIME } from '@torc/base/ports/transport';
-import { LATEST, nodesOf, Story, type StoryShape, valuesOf } from './story.ts';
+import { BatchReader } from '@torc/server/backup/batch-reader';
+import { LATEST, nodesOf, SIBLINGS, Story, type StoryShape, valuesOf } from './story.ts';
 
 const HOUR_MS = 3_600_000;
 const NODES = ['a1', 'a2', 'a3'];
@@ -66,6 +68,35 @@ test('a leader whose clock jumps ahead deletes nothing early', async () => {
   assert.deepEqual(valuesOf(await story.read('a2', key, 'one')), ['v']);
   await story.world.pass(13_000);
   assert.deepEqual(counts(story), [0, 0, 0]);
+});
+
+test("a backup has the keys that have expired only by their leader's clock", async () => {
+  const story = await filled(20_000);
+  story.sim('a1').clock.jumpWall(HOUR_MS);
+  const { node } = story.node('a1');
+  const snapshot = node.engine.snapshots.take();
+  const batches = new BatchReader(node, snapshot, new BufferPool(0)).batches({
+    databases: [LATEST],
+    first: 0,
+    last: 2 ** 32 - 1,
+  });
+  const { value: batch } = await story.world.settle(batches.next());
+  snapshot.close();
+  assert.equal(batch?.summary()[1], KEYS.length);
+});
+
+test('a sibling that a read has found expired is deleted', async () => {
+  const story = await filled(HOUR_MS);
+  await story.until(() => story.leader('key', SIBLINGS) !== undefined);
+  const leader = story.leader('key', SIBLINGS) as string;
+  const expiresAtMs = story.node(leader).node.wallMs() + 20_000;
+  await story.world.settle(story.writing(leader, 'key', 'old', 'all', { db: SIBLINGS, expiresAtMs }));
+  await story.world.settle(story.writing(leader, 'key', 'new', 'all', { db: SIBLINGS, context: [] }));
+  assert.deepEqual(story.held(leader, 'key', SIBLINGS), ['new', 'old']);
+  story.sim(leader).clock.jumpWall(HOUR_MS);
+  assert.deepEqual(valuesOf(await story.read(leader, 'key', 'strict', { db: SIBLINGS })), ['new']);
+  await story.world.pass(100);
+  for (const id of NODES) assert.deepEqual(story.held(id, 'key', SIBLINGS), ['new']);
 });
 
 test('the sweep waits while no peer can tell its time, as in a ring of an earlier release', async () => {
