@@ -22,7 +22,7 @@ const REPLY_TIMEOUT_MS = 30_000;
 const ERRORS: Readonly<Partial<Record<CompactionStatus['state'], string>>> = {
   idle: 'the node restarted during the compaction: run torc compact again',
   'no-space': 'the disk has too little free space to merge all tables: free some space or delete keys, then try again',
-  damaged: 'a table is damaged: see torc status',
+  damaged: 'a table is damaged, so only the other tables were compacted: see torc status',
   failed: 'a disk operation failed, or the node is stopping: see its log',
 };
 

@@ -5,6 +5,8 @@ import type { ExpiryScope } from '../expiry/expiry-scope.ts';
 import { bucketRange } from '../store/ranges.ts';
 
 export interface CollectorScope extends Pick<ExpiryScope, 'confirmTime'> {
+  /** Whether damaged pages can be rebuilt from other nodes. */
+  readonly hasReplicas: boolean;
   /** The key ranges that this node is responsible for. Those outside the page buckets are ignored. */
   ranges(): readonly KeyRange[];
   /**
@@ -20,6 +22,7 @@ export interface CollectorScope extends Pick<ExpiryScope, 'confirmTime'> {
 export function standaloneCollectorScope(buckets: readonly Bucket[], expiry: ExpiryScope): CollectorScope {
   const term = {};
   return {
+    hasReplicas: false,
     confirmTime: (ownMs) => expiry.confirmTime(ownMs),
     ranges: () => buckets.map(({ db }) => bucketRange(pageBucketOf(db))),
     termAt: () => term,

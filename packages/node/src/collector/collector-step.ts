@@ -101,7 +101,7 @@ export class CollectorStep {
     return 'more';
   }
 
-  #inspect({ db, id }: Garbage): Dead | Owned | 'done' | 'later' {
+  #inspect({ db, id, hasNoHead = false }: Garbage): Dead | Owned | 'done' | 'later' {
     const { engine, holds, recordStore } = this.#parts;
     const scope = this.#scope();
     const term = scope?.termAt(db, id.position) ?? 'elsewhere';
@@ -110,7 +110,7 @@ export class CollectorStep {
     if (holds.building.has(id.stamp) && !this.#bugs.ignoresHolds) return 'done';
     const owner = recordStore.pages.read(db, id, OWNER_PAGE, true);
     // Without the owner page the head cannot be found, so only an empty database proves that there is none.
-    if (owner === undefined) return engine.valueCount(db) === 0 ? { term, ownerBytes: 0 } : 'done';
+    if (owner === undefined) return hasNoHead || engine.valueCount(db) === 0 ? { term, ownerBytes: 0 } : 'done';
     const dead = { term, ownerBytes: owner.length };
     const key = new EngineKey().aim(db, owner.bytes, owner.start + 1, owner.end);
     // A head lies in the partition of its pages. The key is elsewhere only if it was deleted before a layout change.

@@ -20,6 +20,7 @@ import type { Garbage, GarbageQueue } from '../store/collections/garbage-queue.t
 import { sleep } from '../time/sleep.ts';
 import { type CollectorScope, standaloneCollectorScope } from './collector-scope.ts';
 import { CollectorStep, type StepEnd, type StepParts } from './collector-step.ts';
+import { discardDamagedPages } from './damaged-pages.ts';
 import { OwnerSweep } from './owner-sweep.ts';
 
 /** The delay before a round, which lets the frees of many deletes share a sync. */
@@ -178,10 +179,16 @@ export class Collector {
   async #runStep(entry: Garbage): Promise<StepEnd> {
     const step = this.#step;
     const before = step.freedPages;
-    const end = await this.#attempt(() => step.run(entry));
+    const end = await this.#attempt(() => step.run(entry).catch((error: unknown) => this.#afterFailure(entry, error)));
     if (end !== 'done') this.garbage.putBack(entry);
     await this.#pace(Math.max(1, step.freedPages - before));
     return end;
+  }
+
+  async #afterFailure(entry: Garbage, error: unknown): Promise<StepEnd> {
+    if (!(error instanceof DamageError) || this.#scope.hasReplicas || this.#isClosed()) throw error;
+    this.#step.lister.close();
+    return (await discardDamagedPages(this.#parts, entry, error, () => this.#isClosed())) ? 'more' : 'done';
   }
 
   async #attempt<T>(work: () => Promise<T>): Promise<T | 'done' | 'later'> {

@@ -14,6 +14,7 @@ export function leaderCollectorScope(actor: number, parts: LeaderParts, expiry: 
   const { leaders, router } = parts;
   const leads = (partition: number): boolean => leaders.trusted?.leaderOf(partition) === actor;
   return {
+    hasReplicas: true,
     confirmTime: (ownMs) => expiry.confirmTime(ownMs),
     ranges: () =>
       [...leaders.partitions.all()].flatMap(({ partition }) =>

@@ -5,7 +5,15 @@
 import { DamageError } from '@torc/base/errors';
 import { winnerIsTombstone } from '@torc/base/record/single';
 import type { Engine } from '@torc/storage/engine';
-import { bucketAt, databaseOf, isPageBucket, KEY_PREFIX_BYTES, type KeyRange, prefixNumber } from '@torc/storage/key';
+import {
+  bucketAt,
+  compareKeys,
+  databaseOf,
+  isPageBucket,
+  KEY_PREFIX_BYTES,
+  type KeyRange,
+  prefixNumber,
+} from '@torc/storage/key';
 import type { GarbageQueue } from '../store/collections/garbage-queue.ts';
 import { encodedPageKey, idOfPage, keyAfterPages } from '../store/collections/page-key.ts';
 import { RecordWalk } from '../store/record-walk.ts';
@@ -48,7 +56,7 @@ export class OwnerSweep {
       await this.#visit(new RecordWalk(this.#engine, view, range), range);
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
-      this.#current = afterDamage(this.#current ?? range);
+      this.#current = afterDamage(this.#current ?? range, this.#engine.parts.compactor.rangeOfDamage(error));
     } finally {
       view.close();
     }
@@ -77,8 +85,12 @@ export class OwnerSweep {
   }
 }
 
-/** Skips to the next 256th of the ring, because the extent of a damaged block is unknown. */
-function afterDamage(range: KeyRange): KeyRange | undefined {
+/** Skips a damaged block, or to the next 256th of the ring if the block's extent is unknown. */
+function afterDamage(range: KeyRange, block: KeyRange | undefined): KeyRange | undefined {
+  const from = block?.to;
+  if (from !== undefined && compareKeys(from, range.from) > 0) {
+    return range.to === undefined || compareKeys(from, range.to) < 0 ? { ...range, from } : undefined;
+  }
   const [high = 0, low = 0, part = 0] = range.from;
   return part === 0xff ? undefined : { ...range, from: Uint8Array.of(high, low, part + 1) };
 }

@@ -2,12 +2,13 @@
  * Lists the remaining pages of deleted collections. Opening a cursor is expensive, so one cursor serves many
  * collections, for as long as nothing but their frees is written.
  */
+import { DamageError } from '@torc/base/errors';
 import { winnerIsTombstone } from '@torc/base/record/single';
 import type { CollectionId } from '@torc/collections/pages/page-store';
 import type { Engine } from '@torc/storage/engine';
 import { pageBucketOf } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
-import { encodedPageKey, keyAfterPages, numberOfPage, PageKey } from '../store/collections/page-key.ts';
+import { encodedPageKey, keyAfterPages, numberOfPage, PageKey, rangeOfPages } from '../store/collections/page-key.ts';
 import { bucketRange, isBelow } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 
@@ -33,7 +34,22 @@ export class PageLister {
 
   /** Lists pages from number `first` on, as they are at the time of the call. Call it once per id until `close`. */
   async list(db: number, id: CollectionId, first: number): Promise<PageList> {
-    const walk = this.#walkOf(db);
+    try {
+      return await this.#listWith(this.#walkOf(db), db, id, first);
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+    }
+    // The shared cursor reads beyond the last page, so the damage may belong to the next collection.
+    this.close();
+    const view = this.#engine.snapshots.takeLoose();
+    try {
+      return await this.#listWith(new RecordWalk(this.#engine, view, rangeOfPages(db, id)), db, id, first);
+    } finally {
+      view.close();
+    }
+  }
+
+  async #listWith(walk: RecordWalk, db: number, id: CollectionId, first: number): Promise<PageList> {
     const key = this.#key.aim(db, id, first);
     const end = keyAfterPages(key);
     const pages = [];

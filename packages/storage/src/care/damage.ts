@@ -1,6 +1,6 @@
 /**
- * Handles corrupt table blocks on a node whose data has other replicas. The damaged key range is first marked durably
- * in the manifest. Just before it is repaired from another replica, the range is discarded from the table, after which
+ * Handles corrupt table blocks. The damaged key range is first marked durably in the manifest. Just before it is
+ * repaired from another replica, or once its records are garbage, the range is discarded from the table, after which
  * reads no longer fail with damage.
  *
  * Discarding is not deleting: records of the same keys in older tables become visible again, as if the disk had been
@@ -10,7 +10,7 @@ import type { DamageError } from '@torc/base/errors';
 import type { Engine } from '../engine.ts';
 import type { KeyRange } from '../key.ts';
 import type { PlacedTable } from '../manifest/edit.ts';
-import { coversAll, withRange } from '../version/key-ranges.ts';
+import { coversAll, coversRange, outsideOf, withRange } from '../version/key-ranges.ts';
 
 /**
  * Records in the manifest that the key range of a corrupt table block is damaged. Returns false if the range is unknown
@@ -30,25 +30,42 @@ export function damagedRanges(engine: Engine): readonly KeyRange[] {
  * reads of the table ignore. Resolves once that is durable. The counts of live keys are not corrected, because the lost
  * contents are unknown.
  */
-export function giveUpDamage(engine: Engine, isMeant: (range: KeyRange) => boolean): Promise<void> {
+export async function giveUpDamage(engine: Engine, isMeant: (range: KeyRange) => boolean): Promise<void> {
+  await discard(engine, ({ damaged }) => damaged.filter(isMeant));
+}
+
+/**
+ * Like `giveUpDamage`, for the parts of damaged ranges that lie within `garbage`, whose records nothing needs any more.
+ * Resolves to whether there were any.
+ */
+export function discardDamageWithin(engine: Engine, garbage: KeyRange): Promise<boolean> {
+  const elsewhere = outsideOf([garbage], { from: new Uint8Array(0) });
+  return discard(engine, ({ damaged, holes }) =>
+    damaged.flatMap((range) => outsideOf(elsewhere, range)).filter((part) => !coversRange(holes, part)),
+  );
+}
+
+/** Adds the ranges that `select` returns to each table's holes. A mark of damage ends once holes cover it. */
+function discard(engine: Engine, select: (placed: PlacedTable) => readonly KeyRange[]): Promise<boolean> {
   const { compactor, manifest, shelf, records, memtables } = engine.parts;
   return compactor.exclusively(async () => {
     const put: PlacedTable[] = [];
     const removed: number[] = [];
     for (const placed of manifest.contents.tables.values()) {
-      const meant = placed.damaged.filter(isMeant);
+      const meant = select(placed);
       if (meant.length === 0) continue;
       const holes = meant.reduce<readonly KeyRange[]>((ranges, range) => withRange(ranges, range), placed.holes);
       const { firstKey, lastKey, number } = placed.meta;
       if (coversAll(holes, firstKey, lastKey)) removed.push(number);
-      else put.push({ ...placed, holes, damaged: placed.damaged.filter((range) => !meant.includes(range)) });
+      else put.push({ ...placed, holes, damaged: placed.damaged.filter((range) => !coversRange(holes, range)) });
     }
-    if (put.length + removed.length === 0) return;
+    if (put.length + removed.length === 0) return false;
     await manifest.append({ put, removed });
     shelf.install(manifest.contents.tables.values());
     // Drop the last flushed memtable, which is kept as a read cache. It may hold discarded keys, which point reads
     // would then find although scans would not.
     memtables.letKeptGo();
     records.clear();
+    return true;
   });
 }

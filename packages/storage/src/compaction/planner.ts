@@ -12,7 +12,8 @@
  * Dropping a key range also adds it to the `holes` of tables. If such a table is in an upper run, a full compaction
  * starts. If it is in the bottom run, it is rewritten on its own.
  *
- * If there is not enough space to finish a full compaction, individual tables are shrunk first (`covered.ts`).
+ * If a full compaction lacks the space to finish, or needs a damaged table, individual tables are shrunk instead
+ * (`covered.ts`).
  *
  * Invariant: the input runs of a step are adjacent in age, so every other run is newer or older than the whole output.
  */
@@ -126,12 +127,15 @@ export function planCompaction(runs: readonly Run[], options: PlanOptions): Comp
   const isTight = bytesWithin(sweep, { from: NO_KEY }) * options.liveShare > options.roomBytes;
   // If a full compaction would not fit on the disk, first free space by rewriting single tables without their
   // overwritten records. A full compaction that cannot finish would use up space instead of freeing it.
-  const covered = isTight ? planCovered(runs, options) : undefined;
+  // The same rewrites free the sound tables while a damaged one blocks the full compaction.
+  const isBlocked = sweep.length > 0 && !(sweep.every(isSound) && (bottom === undefined || isSound(bottom)));
+  const lean = isBlocked ? leanUnlessRequested(runs, options) : options.lean;
+  const covered = isTight || isBlocked ? planCovered(runs, { ...options, lean }) : undefined;
   if (covered !== undefined) return covered;
-  if (sweep.length > 0 && sweep.every(isSound) && (bottom === undefined || isSound(bottom))) {
-    const step = planStep(sweep, bottom, options);
+  if (sweep.length > 0) {
+    const step = isBlocked ? undefined : planStep(sweep, bottom, options);
     if (step !== undefined) return step;
-    // The full compaction does not fit on the disk, but size-tiered merges can still reduce the number of sorted runs.
+    // The full compaction cannot run, but size-tiered merges can still reduce the number of sorted runs.
     sweep = [];
   }
   if (sweep.length === 0 && mayWait(runs, upper, options)) return planAlone(bottom, options);
@@ -141,6 +145,13 @@ export function planCompaction(runs: readonly Run[], options: PlanOptions): Comp
   // those runs from piling up.
   const roomBytes = options.wantsRoom ? options.roomBytes * SPARE_SHARE : options.roomBytes;
   return planTier(others, { ...options, roomBytes }, isSound) ?? planAlone(bottom, options);
+}
+
+/** An operator's request rewrites each table that existed then, however little garbage it seems to have. */
+function leanUnlessRequested(runs: readonly Run[], { lean, requested }: PlanOptions): ReadonlySet<number> {
+  if (requested.rewritesBelow === 0) return lean;
+  const numbers = runs.flatMap(({ tables }) => tables.map(({ placed }) => placed.meta.number));
+  return new Set(numbers.filter((number) => number >= requested.rewritesBelow));
 }
 
 /** Returns the upper sorted runs to merge into the bottom run, or none if no full compaction is due or in progress. */

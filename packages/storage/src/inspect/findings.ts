@@ -26,6 +26,7 @@ export type Advised =
   | 'tableMissing'
   | 'tableClosed'
   | 'blockDamaged'
+  | 'obsoleteBlockDamaged'
   | 'unreadable'
   | 'metaDiffers'
   | 'runsOverlap'
@@ -99,6 +100,11 @@ const ADVICE: Readonly<Record<Advised, Advice>> = {
     severity: 'warning',
     means: 'The statistics of the table are wrong. Its data is intact, but compaction may be less efficient',
     next: 'Nothing to repair. Keep a copy of the file and report a bug.',
+  },
+  obsoleteBlockDamaged: {
+    severity: 'note',
+    means: 'No read uses this damaged block, because its keys were repaired, deleted or moved to another table',
+    next: 'No action is needed for the data: a later compaction removes the block. Check the health of the disk.',
   },
   markedDamaged: {
     severity: 'warning',

@@ -3,12 +3,12 @@ import { equalBytes } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
-import { compareKeys, type KeyRange } from '../key.ts';
+import { compareKeys } from '../key.ts';
 import type { ManifestContents, PlacedTable } from '../manifest/edit.ts';
 import { tableName } from '../sstable/names.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { Table } from '../sstable/table.ts';
-import { coversAll, firstOutside, meets } from '../version/key-ranges.ts';
+import { coversAll, coversRange, meets, outsideOf } from '../version/key-ranges.ts';
 import { faultText } from './files.ts';
 import type { Findings } from './findings.ts';
 import { keyText, rangeText } from './key-text.ts';
@@ -83,9 +83,9 @@ export class TablesFsck {
     this.checked.entries += table.meta.entries;
     const { path } = table;
     for (const { offset, detail, range } of check.damaged) {
-      const dead =
-        placed !== undefined && isDead(placed, range) ? ' (all of these keys are obsolete in this table)' : '';
-      this.#findings.add('blockDamaged', { path, offset }, `${detail}; keys ${rangeText(range)}${dead}`);
+      const isObsolete = placed !== undefined && coversRange(placed.holes, range);
+      const kind = isObsolete ? 'obsoleteBlockDamaged' : 'blockDamaged';
+      this.#findings.add(kind, { path, offset }, `${detail}; keys ${rangeText(range)}`);
     }
     for (const { offset, detail } of check.unreadable) this.#findings.add('unreadable', { path, offset }, detail);
     for (const wrong of check.disagreements()) this.#findings.add('metaWrong', { path }, wrong);
@@ -134,15 +134,10 @@ export class TablesFsck {
     if (coversAll(holes, meta.firstKey, meta.lastKey)) {
       this.#findings.add('uselessRange', { path }, 'all keys of the table are obsolete, but it was not removed');
     }
-    for (const range of damaged) {
+    for (const range of damaged.flatMap((marked) => outsideOf(holes, marked))) {
       this.#findings.add('markedDamaged', { path }, `keys ${rangeText(range)} are marked as damaged`);
     }
   }
-}
-
-function isDead({ holes }: PlacedTable, { from, to }: KeyRange): boolean {
-  const outside = firstOutside(holes, from);
-  return outside === undefined || (to !== undefined && compareKeys(outside, to) >= 0);
 }
 
 function show(value: number | Uint8Array): string {

@@ -65,11 +65,12 @@ export function meets(range: KeyRange, first: Uint8Array, last: Uint8Array): boo
  * damaged, or if the table's entries in that range are ignored anyway (`holes`).
  */
 export function isKnownDamage({ damaged, holes }: PlacedTable, range: KeyRange): boolean {
-  return [damaged, holes].some((ranges) => {
-    const outside = firstOutside(ranges, range.from);
-    if (outside === undefined) return true;
-    return range.to !== undefined && compareKeys(outside, range.to) >= 0;
-  });
+  return coversRange(damaged, range) || coversRange(holes, range);
+}
+
+export function coversRange(ranges: readonly KeyRange[], { from, to }: KeyRange): boolean {
+  const outside = firstOutside(ranges, from);
+  return outside === undefined || (to !== undefined && compareKeys(outside, to) >= 0);
 }
 
 function laterOf(a: Uint8Array, b: Uint8Array): Uint8Array {

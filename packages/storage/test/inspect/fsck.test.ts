@@ -159,6 +159,17 @@ test('runs that overlap, holes and marks that mean nothing, and ranges that are 
   ]);
 });
 
+test('damage among keys that are obsolete in their table is only noted', async () => {
+  const directory = Directory.make();
+  const meta = directory.writeTable(1, entriesOf(0, 100), { settings: { blockBytes: 400 } });
+  const repaired = { from: new Uint8Array(0), to: engineKey('{t}000050') };
+  await directory.append({ put: [placed(meta, { holes: [repaired], damaged: [repaired] })] });
+  directory.disk.flipBit(tableName(1), 100, 0);
+  const { errors, warnings, notes } = directory.fsck();
+  assert.deepEqual(brief([...errors, ...warnings]), []);
+  assert.match(notes.find(({ path }) => path === tableName(1))?.means ?? '', /No read uses/);
+});
+
 test('a filter that denies its keys is an error', async () => {
   const directory = Directory.make();
   const meta = directory.writeTable(1, entriesOf(0, 10), { settings: { hashKey0: 12345 } });

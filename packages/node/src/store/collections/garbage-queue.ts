@@ -14,6 +14,8 @@ export interface Garbage {
   readonly id: CollectionId;
   /** How far the collector has freed the pages. It holds only in that term, and until a batch is rolled back. */
   progress?: { readonly nextPage: number; readonly term: object; readonly refusedBatches: number };
+  /** Set once a search has proved that no head has the id, because the owner page cannot be read. */
+  hasNoHead?: boolean;
 }
 
 export class GarbageQueue {

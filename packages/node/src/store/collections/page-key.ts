@@ -7,7 +7,7 @@
  */
 import { readU32BigEndian, wordsOf } from '@torc/base/bytes';
 import type { CollectionId } from '@torc/collections/pages/page-store';
-import { EngineKey, KEY_PREFIX_BYTES, pageBucketOf, writeKeyPrefix } from '@torc/storage/key';
+import { EngineKey, KEY_PREFIX_BYTES, type KeyRange, pageBucketOf, writeKeyPrefix } from '@torc/storage/key';
 
 const PAGE_KEY_BYTES = 18;
 const NUMBER_AT = 12;
@@ -74,4 +74,10 @@ export function encodedPageKey({ bucket, position, bytes, start }: EngineKey, ex
 /** Returns an encoded key above all pages of this page's collection, and below those of the next collection. */
 export function keyAfterPages(page: EngineKey): Uint8Array {
   return encodedPageKey(page, 1).fill(0xff, KEY_PREFIX_BYTES + NUMBER_AT);
+}
+
+/** Returns the key range of all pages of a collection. */
+export function rangeOfPages(db: number, id: CollectionId): KeyRange {
+  const first = new PageKey().aim(db, id, 0);
+  return { from: encodedPageKey(first), to: keyAfterPages(first) };
 }

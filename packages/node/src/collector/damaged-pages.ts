@@ -1,0 +1,88 @@
+/**
+ * Lets the collector of a standalone node get past a damaged block. The part of the block that belongs to a deleted
+ * collection is discarded from its table, so that the other pages can be listed and freed. A ring instead rebuilds the
+ * replica (`replication/recovery/damage-care.ts`).
+ *
+ * Discarding cannot be undone, and may uncover older versions of the pages. It therefore needs a durable state in which
+ * no head has the collection's id. A head can get an id only from another head, so that state is final.
+ */
+import { DamageError } from '@torc/base/errors';
+import { winnerType, winnerValueAt } from '@torc/base/record/single';
+import { idIn } from '@torc/collections/pages/head';
+import { type CollectionId, OWNER_PAGE } from '@torc/collections/pages/page-store';
+import { discardDamageWithin, markDamage } from '@torc/storage/care/damage';
+import { EngineKey } from '@torc/storage/key';
+import { RecordView } from '@torc/storage/read/record-view';
+import { ScanBlocks } from '@torc/storage/read/scan-blocks';
+import { type Garbage, isHead } from '../store/collections/garbage-queue.ts';
+import { rangeOfPages } from '../store/collections/page-key.ts';
+import { bucketRange } from '../store/ranges.ts';
+import { RecordWalk } from '../store/record-walk.ts';
+import type { StepParts } from './collector-step.ts';
+
+/** Records between yields to the event loop. */
+const PAUSE_EVERY = 512;
+
+type Parts = Pick<StepParts, 'engine' | 'holds' | 'recordStore'>;
+
+/** Handles the error of a step on `garbage`. Resolves to whether another step may get further. */
+export async function discardDamagedPages(
+  parts: Parts,
+  garbage: Garbage,
+  error: DamageError,
+  isClosed: () => boolean,
+): Promise<boolean> {
+  const { engine, holds } = parts;
+  const { db, id } = garbage;
+  await markDamage(engine, error);
+  if (isClosed() || holds.building.has(id.stamp)) return false;
+  engine.settleNow();
+  const owner = ownerOf(parts, garbage);
+  const mayHaveHead = owner === undefined ? await anyHeadHas(parts, garbage, isClosed) : headHas(parts, owner, id);
+  if (mayHaveHead || isClosed()) return false;
+  garbage.hasNoHead ||= owner === undefined;
+  return discardDamageWithin(engine, rangeOfPages(db, id));
+}
+
+/** Returns the key that the owner page names, or `undefined` if that page is missing or damaged. */
+function ownerOf({ engine, recordStore }: Parts, { db, id }: Garbage): EngineKey | undefined {
+  try {
+    const page = engine.withLoaded(() => recordStore.pages.read(db, id, OWNER_PAGE, true));
+    return page && new EngineKey().aim(db, page.bytes, page.start + 1, page.end);
+  } catch (error) {
+    if (!(error instanceof DamageError)) throw error;
+    return undefined;
+  }
+}
+
+function headHas({ engine }: Parts, key: EngineKey, id: CollectionId): boolean {
+  const view = new RecordView();
+  return engine.withLoaded(() => engine.read(key, view)) && hasId(view.bytes, view.start, id);
+}
+
+/** Searches the whole database. Rejects with a `DamageError` if some of its keys cannot be read. */
+async function anyHeadHas({ engine }: Parts, { db, id }: Garbage, isClosed: () => boolean): Promise<boolean> {
+  const snapshot = engine.snapshots.take();
+  try {
+    const walk = new RecordWalk(
+      engine,
+      snapshot,
+      bucketRange(db),
+      new ScanBlocks(engine.parts.blocks, engine.parts.compressor),
+    );
+    let count = 0;
+    for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
+      if (hasId(walk.recordBytes, walk.recordStart, id) || isClosed()) return true;
+      count += 1;
+      if (count % PAUSE_EVERY === 0) await engine.pause();
+    }
+    return false;
+  } finally {
+    snapshot.close();
+  }
+}
+
+function hasId(record: Uint8Array, start: number, { actor, stamp }: CollectionId): boolean {
+  const found = isHead(winnerType(record, start)) ? idIn(record, winnerValueAt(record, start)) : undefined;
+  return found?.stamp === stamp && found.actor === actor;
+}
