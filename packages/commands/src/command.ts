@@ -12,6 +12,7 @@ import type { CommandArgs, Words } from './args.ts';
 import type { Call, CommandServer } from './call.ts';
 import type { Render } from './render.ts';
 import type { RingAccess } from './ring-access.ts';
+import type { ReadOrder } from './routing/read-order.ts';
 
 export type CommandFlag =
   | 'readonly'
@@ -146,6 +147,8 @@ export type Caller = Pick<Call, 'args' | 'session'>;
 
 /** Receives the reply to one forwarded command. */
 export interface ReplySink {
+  /** Runs the command in order with the connection's other reads of its key. Only if `isOrderable` holds. */
+  readonly readOrder?: ReadOrder | undefined;
   /**
    * Delivers the reply, as RESP bytes or as a function that writes them. `tookUs` is the time that the command took on
    * its leader.

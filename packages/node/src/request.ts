@@ -85,6 +85,8 @@ export abstract class RoutedRequest implements RequestHead {
   strayUntilMs = 0;
   /** Whether this is a retry, and a leader may already have executed an earlier attempt. */
   isAgain = false;
+  /** Whether a leader has reported that it did not finish this read on its arrival. */
+  wasDelayed = false;
   /** Whether the request may be served without a leader. False once it is known to require one. */
   mayBeWeak = false;
   weak: WeakProgress | undefined = undefined;

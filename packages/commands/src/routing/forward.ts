@@ -17,6 +17,7 @@ import { commandLevel } from './levels.ts';
 import { CROSS_SLOT, unroutable } from './shared-arc.ts';
 import { commandReply, outcomeMessages } from './outcome-reply.ts';
 import { readMany } from './read-many.ts';
+import type { OrderedRead } from './read-order.ts';
 import { runOnValues } from './read-values.ts';
 import { isError } from './reply-parts.ts';
 import { noteWrite, sendAll } from './send.ts';
@@ -26,7 +27,8 @@ import { joinReplies, type Part, partsOf } from './split.ts';
 export type Redirect = (command: Command) => string | undefined;
 
 /** A command that runs on a single leader. Its arguments are kept encoded, and decoded only on demand. */
-class ForwardedCall extends RoutedRequest implements Caller {
+class ForwardedCall extends RoutedRequest implements Caller, OrderedRead {
+  outcome: RequestOutcome | undefined = undefined;
   readonly #call: Call;
   readonly #command: Command;
   readonly #sink: ReplySink;
@@ -48,6 +50,12 @@ class ForwardedCall extends RoutedRequest implements Caller {
   }
 
   onEnd(outcome: RequestOutcome): void {
+    const { readOrder } = this.#sink;
+    if (readOrder === undefined) this.deliver(outcome);
+    else readOrder.onEnd(this, outcome);
+  }
+
+  deliver(outcome: RequestOutcome): void {
     const command = this.#command;
     if (this.writes) noteWrite(this.#call.session, this.arc, outcome);
     if (outcome.outcome === 'answered' && command.onLeaderReply === undefined && !hasMessages(outcome.reply)) {
@@ -66,6 +74,11 @@ export function forward(
   const arc = command.forward === undefined ? arcOfOnlyKey(call, ringHost, command) : undefined;
   if (arc === undefined) forwardSeveral(call, ringHost, command, sink, redirect);
   else forwardWhole(call, ringHost, command, arc, sink, redirect);
+}
+
+/** Whether a forwarded command is a read of one key, which a `ReadOrder` can run and repeat. */
+export function isOrderable({ args }: Call, command: Command): boolean {
+  return command.isRead && command.forward === undefined && onlyKeyArgument(command, args) > 0;
 }
 
 /** Forwards a command without keys to the leader of a ring position. It is never redirected. */
@@ -98,7 +111,9 @@ function forwardWhole(
   const moved = redirect?.(command);
   if (moved !== undefined) return sink.settle(answerError(moved), 0, callerOf(call));
   const deadlineMs = call.deadlineMs ?? call.session.lastInputMs + ring.options.deadlineMs;
-  leaders.run(new ForwardedCall(call, command, arc, deadlineMs, sink));
+  const request = new ForwardedCall(call, command, arc, deadlineMs, sink);
+  if (sink.readOrder === undefined) leaders.run(request);
+  else sink.readOrder.run(request);
 }
 
 function forwardSeveral(

@@ -63,7 +63,7 @@ export interface SentCommand {
  * - `short`: the command did not run, because fewer followers are caught up than its consistency level requires.
  * - `fetched`: the request asked a replica for the raw records of some keys, and the reply holds them. The reply is
  *   empty if the node has no complete replica.
- * - `running`: the command is a long script, or is waiting for one. Another result follows.
+ * - `running`: the command is long, waits for a long one, or is a read that waits for the disk. Another result follows.
  */
 export const ENDS = ['answered', 'done', 'unknown', 'elsewhere', 'left', 'short', 'fetched', 'running'] as const;
 

@@ -157,9 +157,7 @@ export class Commands {
         request.isAgain = true;
         return this.#hold(request);
       case 'running':
-        request.sentMs = this.#silence.awakeMs;
-        request.deadlineMs = Math.max(request.deadlineMs, this.#parts.clock.monotonicMs() + EXTENSION_MS);
-        return;
+        return this.#running(request);
       case 'short':
         return this.#short(request);
       case 'elsewhere':
@@ -298,6 +296,16 @@ export class Commands {
     this.#weak.add(weak);
     weak.begin();
     return true;
+  }
+
+  #running(request: RoutedRequest): void {
+    // The first report of a read may only mean that it waits for the disk, which does not extend its deadline.
+    if (!request.writes && !request.wasDelayed) {
+      request.wasDelayed = true;
+      return;
+    }
+    request.sentMs = this.#silence.awakeMs;
+    request.deadlineMs = Math.max(request.deadlineMs, this.#parts.clock.monotonicMs() + EXTENSION_MS);
   }
 
   /**

@@ -10,6 +10,7 @@
  *    It then stays deleted even if the next leader's clock is behind.
  * 5. A long script or command runs outside this class, on held keys. It is then executed again, and applies its
  *    writes in one turn. Meanwhile the senders of waiting commands get reports, which extend their deadlines.
+ * 6. Reads run in the order of their arrival, except those that are reported as running.
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
@@ -33,8 +34,11 @@ export interface ExecutionParts {
   readonly appends: AppendBatches;
   readonly routes: Pick<Routes, 'demandOf' | 'hasMajority' | 'isReachable'>;
   runner(): CommandRunner;
-  /** Whether all members are known to accept a kept reply that is longer than `LEADER_LIMITS.shortReplyBytes`. */
-  acceptsLongReplies(): boolean;
+  /**
+   * Whether all members are known to support scripts. They then accept the result `running`, and a kept reply that is
+   * longer than `LEADER_LIMITS.shortReplyBytes`.
+   */
+  allSupportScripts(): boolean;
   /**
    * The replication protocol. Undefined, so that no command runs, from the rollback of a log batch until the protocol
    * restarts.
@@ -245,7 +249,7 @@ export class Execution {
   /** Returns the reply to replicate with a command's changes, if a retry needs it and it is not too long. */
   #keptReply({ isForeseen, keepsLongReply, reply }: CommandResult): Uint8Array | undefined {
     if (isForeseen) return undefined;
-    const fits = reply.length <= LEADER_LIMITS.shortReplyBytes || (keepsLongReply && this.#parts.acceptsLongReplies());
+    const fits = reply.length <= LEADER_LIMITS.shortReplyBytes || (keepsLongReply && this.#parts.allSupportScripts());
     return fits ? reply.view() : undefined;
   }
 
@@ -298,6 +302,7 @@ export class Execution {
     const { clock } = this.#parts.node.ports;
     const id = requestIdText(request);
     this.#loading.set(id, request);
+    if (!request.writes && !request.isReported && this.#parts.allSupportScripts()) request.reportRunning();
     const execute = (): void => {
       if (this.#loading.get(id) !== request) return;
       this.execute(request, clock.monotonicMs());

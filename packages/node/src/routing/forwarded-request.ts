@@ -44,6 +44,8 @@ export class ForwardedRequest implements RequestId, SentEnd {
   withinMs: number;
   /** Whether only a leader can run the command. Determined when first needed. */
   needsLeader: boolean | undefined = undefined;
+  /** Whether `reportRunning` has been called. */
+  isReported = false;
   what: EndKind = 'answered';
   reply: ByteRange = NO_RANGE;
   leader = 0;
@@ -100,6 +102,7 @@ export class ForwardedRequest implements RequestId, SentEnd {
 
   /** Tells the sender that the request is still in progress. */
   reportRunning(): void {
+    this.isReported = true;
     this.#sender.onEnd({ count: this.count, attempt: this.attempt, what: 'running', reply: NO_RANGE, leader: 0 });
   }
 

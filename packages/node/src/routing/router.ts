@@ -113,7 +113,7 @@ export class Router implements LeaderApi, ReplicationObserver {
     this.#execution = new Execution({
       ...parts,
       routes,
-      acceptsLongReplies: () => parts.ring.others.every((peer) => peers.knownFeatures.has(peer, SCRIPTS)),
+      allSupportScripts: () => parts.ring.others.every((peer) => peers.knownFeatures.has(peer, SCRIPTS)),
     });
     this.#forwarding = new Forwarding({ ...parts, clock, stamps });
     this.#weakHost = this.#makeWeakHost();

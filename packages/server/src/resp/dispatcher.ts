@@ -106,7 +106,7 @@ export class Dispatcher {
   #route(command: Command, local: LeaderApi['local']): boolean {
     const ring = this.#ring;
     if (ring.any && ring.waitsBehind(command)) this.#decoder.rewind();
-    else if (this.#beginsLocally(command, local)) {
+    else if (!ring.followsReads && this.#beginsLocally(command, local)) {
       const { broker } = this.#call.node;
       broker.deferEvents();
       const hasRun = this.#runHere(command);

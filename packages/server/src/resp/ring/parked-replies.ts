@@ -2,8 +2,8 @@
  * The pending replies of one connection. Commands on unrelated keys run concurrently, but their replies are sent in
  * command order.
  *
- * 1. A command waits while an earlier pending command uses one of its keys, unless both are reads. A pipeline therefore
- *    sees its own writes, as on a single node.
+ * 1. A command waits while an earlier pending command uses one of its keys, so the commands on a key take effect in
+ *    order, as on a single node. Reads of a single key instead share a `ReadOrder`.
  * 2. While a command that affects all keys is in progress, no later command starts.
  * 3. A reply that is ready immediately is still queued behind the pending ones.
  * 4. The number of concurrent commands is limited so that their replies total about `MAX_BYTES`. The size of a reply is
@@ -13,6 +13,7 @@
  */
 import { type ByteRange, NO_RANGE } from '@torc/base/byte-range';
 import { type Render, SIGNIFICANT_BYTES } from '@torc/commands/render';
+import type { ReadOrder } from '@torc/commands/routing/read-order';
 import type { KeyHashes } from '@torc/commands/table/keys';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 
@@ -40,7 +41,7 @@ export class Slot {
    * is harmless: it only makes a command wait needlessly.
    */
   keys: KeyHashes = NO_KEYS;
-  writes = false;
+  readOrder: ReadOrder | undefined = undefined;
   isAlone = false;
   isRead = false;
   /**
@@ -61,7 +62,6 @@ export class ParkedReplies {
   readonly #slots: Slot[] = [];
   readonly #onWritten: (isRead: boolean) => void;
   #alone = 0;
-  #pendingWrites = 0;
   #heldBytes = 0;
   #guessBytes = FIRST_GUESS_BYTES;
 
@@ -102,28 +102,17 @@ export class ParkedReplies {
   }
 
   /**
-   * A quick test before comparing keys. Returns false if the new command and all pending ones are reads, because reads
-   * never conflict.
+   * Returns a command in progress that uses one of the keys. Few commands are pending at a time, so a linear scan is
+   * cheaper than a map.
    */
-  mayConflict(writes: boolean): boolean {
-    return writes || this.#pendingWrites > 0;
-  }
-
-  /**
-   * Whether a new command must wait for a pending command. Two commands conflict if they share a key and at least one
-   * of them is a write. Few commands are pending at a time, so a linear scan is cheaper than a map.
-   */
-  conflicts(keys: KeyHashes, writes: boolean): boolean {
-    for (const slot of this.#slots) {
-      if (slot.reply === undefined && (writes || slot.writes) && overlap(slot.keys, keys)) return true;
-    }
-    return false;
+  pendingOn(keys: KeyHashes): Slot | undefined {
+    for (const slot of this.#slots) if (slot.reply === undefined && overlap(slot.keys, keys)) return slot;
+    return undefined;
   }
 
   /** Reserves a place in the reply order for a command that is starting. */
   begin(slot: Slot): void {
     if (slot.isAlone) this.#alone += 1;
-    if (slot.writes) this.#pendingWrites += 1;
     this.#slots.push(slot);
   }
 
@@ -134,7 +123,6 @@ export class ParkedReplies {
       ? Math.min(MAX_BYTES, this.#guessBytes * 2)
       : Math.max(slot.heldBytes, this.#guessBytes >> 2, 1);
     if (slot.isAlone) this.#alone -= 1;
-    if (slot.writes) this.#pendingWrites -= 1;
   }
 
   /**

@@ -7,7 +7,8 @@ import type { Caller, Command, ReplySink } from '@torc/commands/command';
 import { abandonedReply } from '@torc/commands/errors';
 import { answerError, asRender, holding, publishing, type Render, thrown } from '@torc/commands/render';
 import { isForwarded } from '@torc/commands/routing/shared-arc';
-import { forward, type Redirect } from '@torc/commands/routing/forward';
+import { forward, isOrderable, type Redirect } from '@torc/commands/routing/forward';
+import { ReadOrder } from '@torc/commands/routing/read-order';
 import { hasSeveralKeys, type KeyHashes, keyHashes } from '@torc/commands/table/keys';
 import { runAside } from '@torc/storage/run-aside';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
@@ -44,7 +45,6 @@ class PendingSlot extends Slot implements ReplySink {
     this.#line = line;
     this.command = command;
     this.keys = keys;
-    this.writes = command.writes;
     this.isRead = command.isRead;
     this.isAlone = isAlone;
   }
@@ -65,6 +65,8 @@ export class RingLine {
   readonly #call: AdminCall;
   readonly #listener: RingLineListener;
   readonly #replies: ParkedReplies;
+  /** The pending reads that the current command joins. */
+  #joined: ReadOrder | undefined = undefined;
   readonly redirect: Redirect = (command) => movedReply(this.#call, command, this.departure);
 
   constructor(call: AdminCall, listener: RingLineListener) {
@@ -93,17 +95,29 @@ export class RingLine {
   }
 
   /**
-   * Whether this command must wait for earlier commands of the connection that are still in progress. It must if their
-   * keys conflict, or if it is a command that runs only after all earlier ones.
+   * Whether this command must wait for earlier commands of the connection that are still in progress. It must if they
+   * share a key, or if it is a command that runs only after all earlier ones.
    */
   waitsBehind(command: Command): boolean {
+    this.#joined = undefined;
     if (!this.#replies.any) return false;
-    const { comesAfterAll, writes } = command;
+    const earlier = this.#replies.pendingOn(this.#keysOf(command));
+    const mayJoin = earlier?.readOrder?.isOpen === true && this.#isOrderable(command);
     this.isWaiting =
       command.blocking !== undefined ||
-      comesAfterAll?.(this.#call.args) === true ||
-      (this.#replies.mayConflict(writes) && this.#replies.conflicts(this.#keysOf(command), writes));
+      command.comesAfterAll?.(this.#call.args) === true ||
+      (earlier !== undefined && !mayJoin);
+    this.#joined = mayJoin && !this.isWaiting ? earlier.readOrder : undefined;
     return this.isWaiting;
+  }
+
+  /** Whether the command just given to `waitsBehind` follows pending reads of its key, so that it must be routed. */
+  get followsReads(): boolean {
+    return this.any && this.#joined !== undefined;
+  }
+
+  #isOrderable(command: Command): boolean {
+    return isForwarded(this.#call, command) && isOrderable(this.#call, command);
   }
 
   #keysOf(command: Command): KeyHashes {
@@ -132,6 +146,8 @@ export class RingLine {
     const { ringHost: host, server, session } = call;
     if (host === undefined) return;
     const slot = new PendingSlot(this, command, this.#keysOf(command), command.comesAfterAll?.(call.args) === true);
+    if (this.#isOrderable(command)) slot.readOrder = (this.any ? this.#joined : undefined) ?? new ReadOrder(host.leaders);
+    this.#joined = undefined;
     if (session.replies !== 'on') {
       session.skipReply();
       slot.replies = 0;

@@ -17,8 +17,8 @@ function hashes(keys: readonly number[]): number | Set<number> {
   return keys.length === 1 ? (keys[0] as number) : new Set(keys);
 }
 
-function begin(replies: ParkedReplies, keys: readonly number[], writes: boolean): Slot {
-  const slot = Object.assign(new Slot(), { keys: hashes(keys), writes });
+function begin(replies: ParkedReplies, keys: readonly number[]): Slot {
+  const slot = Object.assign(new Slot(), { keys: hashes(keys) });
   replies.begin(slot);
   return slot;
 }
@@ -32,7 +32,7 @@ test('whatever the order in which replies come, they leave in the order of their
       const slots = new Map<number, Slot>();
       for (let at = 0; at < 8; at += 1) {
         if (isReady[at] === true && replies.any) replies.add(ByteRange.of(Buffer.from(`:${at}\r\n`)));
-        else slots.set(at, begin(replies, [at], true));
+        else slots.set(at, begin(replies, [at]));
       }
       let expected = '';
       for (const at of settled) {
@@ -49,25 +49,20 @@ test('whatever the order in which replies come, they leave in the order of their
   );
 });
 
-test('writes wait for reads and writes of their keys, reads for writes, and nobody for other keys', () => {
+test('a key is in use until its command has a reply', () => {
   const replies = new ParkedReplies(() => {});
-  const read = begin(replies, [1, 2], false);
-  assert.equal(replies.conflicts(hashes([1]), false), false, 'two reads');
-  assert.equal(replies.conflicts(hashes([3, 2]), true), true, 'a write behind a read');
-  assert.equal(replies.mayConflict(false), false, 'no write is pending');
-  const write = begin(replies, [3, 3], true);
-  assert.equal(replies.conflicts(hashes([3]), false), true, 'a read behind a write');
-  assert.equal(replies.conflicts(hashes([4]), true), false, 'another key');
-  assert.equal(replies.mayConflict(false), true);
-  replies.settle(read, () => {});
-  assert.equal(replies.conflicts(hashes([1, 2]), true), false, 'after the read');
-  replies.settle(write, () => {});
-  assert.equal(replies.conflicts(hashes([3]), true), false, 'after the write, whose key was named twice');
+  const [first, second] = [begin(replies, [1, 2]), begin(replies, [3])];
+  assert.equal(replies.pendingOn(hashes([1])), first);
+  assert.equal(replies.pendingOn(hashes([5, 2])), first);
+  assert.equal(replies.pendingOn(hashes([3])), second);
+  assert.equal(replies.pendingOn(hashes([4])), undefined);
+  replies.settle(second, () => {});
+  assert.equal(replies.pendingOn(hashes([3, 4])), undefined);
 });
 
 test('there is a bound, and it counts replies that wait behind others', () => {
   const replies = new ParkedReplies(() => {});
-  const first = begin(replies, [1], false);
+  const first = begin(replies, [1]);
   let count = 1;
   while (!replies.isFull) {
     replies.add(ByteRange.of(Buffer.from('+OK\r\n')));
@@ -87,7 +82,7 @@ test('the larger the replies, the fewer commands are under way; where there is n
   /** Starts as many commands as are allowed in flight, answers each with `render`, and returns their number. */
   const round = (render: Render): number => {
     const slots: Slot[] = [];
-    while (!replies.isFull) slots.push(begin(replies, [], false));
+    while (!replies.isFull) slots.push(begin(replies, []));
     for (const slot of slots) replies.settle(slot, render);
     replies.drain(buffer);
     return slots.length;
@@ -109,7 +104,7 @@ test('the larger the replies, the fewer commands are under way; where there is n
 test('replies are written until there is enough, and the others go on being held', () => {
   const replies = new ParkedReplies(() => {});
   const buffer = new ReplyBuffer();
-  const slots = [begin(replies, [], false), begin(replies, [], false)];
+  const slots = [begin(replies, []), begin(replies, [])];
   const value = new Uint8Array(100_000);
   for (const slot of slots)
     replies.settle(

@@ -1,0 +1,77 @@
+/** A pipeline's reads of one key take effect in order, although they do not wait for each other. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import type { RoutedRequest } from '@torc/node/request';
+import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
+import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { askAt } from '../../src/bugs/list-client.ts';
+import { textOf } from '../../src/cluster/buckets.ts';
+import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
+import type { SimMember } from '../../src/cluster/sim-member.ts';
+import { memberAt, startRing, until } from '../collections/list-ring.ts';
+
+interface Ring {
+  readonly world: ClusterWorld;
+  readonly leader: SimMember;
+  readonly follower: SimMember;
+}
+
+async function ringWithKey(): Promise<Ring> {
+  const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 0 });
+  await askAt(world, memberAt(world, 0), 'SET key old');
+  const leader = world.members.find(({ actor, running }) => running.router.leaderOf(0) === actor) ?? assert.fail();
+  return { world, leader, follower: world.members.find((member) => member !== leader) ?? assert.fail() };
+}
+
+/** Sends a pipeline whose first read waits for the leader's disk while the key changes. Returns the values read. */
+async function readDuringWrite(t: TestContext, ring: Ring, member: SimMember, lines: string[]): Promise<string[]> {
+  const { world, leader } = ring;
+  const { engine } = leader.running.node;
+  const connection = member.connectRaw();
+  // A connection's first routed command runs alone.
+  connection.send(commandBytes(['TORC.GET', 'key', 'LEVEL', 'all']));
+  await until(world, 'the first reply', () => connection.received.length === 1);
+
+  const disk = Promise.withResolvers<void>();
+  const load = t.mock.method(engine, 'load');
+  load.mock.mockImplementationOnce(() => disk.promise);
+  t.mock.method(engine, 'read').mock.mockImplementationOnce(() => {
+    throw NEEDS_LOAD;
+  });
+  for (const line of lines) connection.send(commandBytes(line.split(' ')));
+  await until(world, 'a read waits for the disk', () => load.mock.callCount() > 0, 10);
+  await world.pass(50);
+  assert.deepEqual(await askAt(world, leader, 'SET key new'), ['OK']);
+  disk.resolve();
+  await until(world, 'all replies', () => connection.received.length === 1 + lines.length);
+  const replies = connection.received.slice(1).flat();
+  return replies.filter((reply) => reply instanceof Uint8Array).map(textOf).filter((reply) => reply === 'old' || reply === 'new');
+}
+
+for (const [what, through, lines] of [
+  ['a read through a follower', 'follower', ['GET key', 'GET key', 'GET key']],
+  ["a read on the leader's fast path", 'leader', ['TORC.GET key LEVEL all', 'GET key', 'GET key']],
+  ['a read of several keys', 'follower', ['GET key', 'MGET key key']],
+  ['a read behind one of several keys', 'follower', ['MGET key key', 'GET key']],
+] as const) {
+  test(`${what} does not overtake a read that waits for the disk`, async (t) => {
+    const ring = await ringWithKey();
+    assert.deepEqual(await readDuringWrite(t, ring, ring[through], [...lines]), ['new', 'new', 'new']);
+  });
+}
+
+test('reads of one key are in progress together', async (t) => {
+  const { world, follower } = await ringWithKey();
+  const { router } = follower.running;
+  const run = router.run.bind(router);
+  const sent: RoutedRequest[] = [];
+  let mostCount = 0;
+  t.mock.method(router, 'run', (request: RoutedRequest) => {
+    sent.push(request);
+    mostCount = Math.max(mostCount, sent.filter(({ isOver }) => !isOver).length);
+    run(request);
+  });
+  const lines = Array.from({ length: 40 }, (_, at) => (at % 2 === 0 ? 'GET key' : 'TORC.GET key'));
+  assert.equal((await askAt(world, follower, ...lines)).length, lines.length);
+  assert.ok(mostCount >= 20, `${mostCount} reads at once`);
+});
