@@ -25,7 +25,7 @@ export interface PruneOptions {
   readonly nowMs: number;
   /** Whether the backups of all stores count alike. */
   readonly isForAllStores?: boolean;
-  /** The plan of the store that is meant, if the user named one. It must own the location. */
+  /** The plan of the store that is meant, if its node answers. It must own the location. */
   readonly plan?: Plan | undefined;
 }
 

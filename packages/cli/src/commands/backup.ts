@@ -36,8 +36,6 @@ interface BackupFlags extends NodeFlags {
   readonly keep?: number;
   readonly dryRun: boolean;
   readonly allStores: boolean;
-  /** Whether a flag or a variable names the node. */
-  readonly namesNode: boolean;
 }
 
 type Action = (archive: Archive, flags: BackupFlags, link: NodeLink) => Promise<number>;
@@ -101,10 +99,7 @@ export function backupCommand(): Command {
       if (command.getOptionValueSource(option.attributeName()) !== 'cli' || actions.includes(action)) continue;
       command.error(`error: ${option.long} applies only to torc backup ${actions.join(' and ')}`);
     }
-    const namesNode = ['host', 'port', 'url'].some(
-      (name) => (command.getOptionValueSource(name) ?? 'default') !== 'default',
-    );
-    return reportErrors(() => run(ACTIONS[action], location, { ...flags, namesNode }));
+    return reportErrors(() => run(ACTIONS[action], location, flags));
   });
 }
 
@@ -186,7 +181,7 @@ async function restore(archive: Archive, flags: BackupFlags, link: NodeLink): Pr
 async function pruneOld(archive: Archive, flags: BackupFlags, link: NodeLink): Promise<number> {
   const { keep, dryRun: isDryRun, allStores: isForAllStores } = flags;
   if (keep === undefined) throw new InvalidArgumentError('say how many backups to keep, such as --keep 7');
-  const plan = flags.namesNode && !isForAllStores ? await planIfAnswered(link) : undefined;
+  const plan = isForAllStores ? undefined : await planIfAnswered(link);
   const report = await prune(archive, { keep, isDryRun, isForAllStores, plan, nowMs: Date.now() });
   const verb = isDryRun ? 'would delete' : 'deleted';
   const total = `${verb} ${sizeText(report.freedBytes)}, keeping ${countText(report.kept.length, 'backup')}`;

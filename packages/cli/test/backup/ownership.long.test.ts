@@ -49,13 +49,16 @@ describe('a location of backups', { timeout: 600_000 }, () => {
     assert.match(await torc('create shared', copy, 1), /is of another store\n.*--take-over/);
     assert.match(await torc('prune shared --keep 1', copy, 1), /is of another store, so nothing was deleted/);
     assert.deepEqual(await idsIn('shared'), first);
+    await torc('create shared', original);
+    await torc('prune shared --keep 3', original);
+    const ofOriginal = await idsIn('shared');
 
     await torc('create shared --take-over', copy);
     await torc('create shared', original, 1);
     await torc('create shared', copy);
     const newest = (await idsIn('shared')).at(-1);
-    assert.match(await torc('prune shared --keep 1', copy), /kept 2 backups of other stores.*--all-stores/);
-    assert.deepEqual(await idsIn('shared'), [...first, newest]);
+    assert.match(await torc('prune shared --keep 1', copy), /kept 3 backups of other stores.*--all-stores/);
+    assert.deepEqual(await idsIn('shared'), [...ofOriginal, newest]);
     await torc(`verify shared --id ${first[1]}`, copy);
     await torc('prune shared --keep 1 --all-stores', original);
     assert.deepEqual(await idsIn('shared'), [newest]);

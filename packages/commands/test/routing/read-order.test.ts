@@ -16,7 +16,11 @@ class Reads {
   }
 
   answer(index: number, value: number, facts: Partial<RoutedRequest> = {}): void {
-    const request = Object.assign(this.sent[index] ?? assert.fail(`request ${index} was not sent`), { attempt: 1 }, facts);
+    const request = Object.assign(
+      this.sent[index] ?? assert.fail(`request ${index} was not sent`),
+      { attempt: 1 },
+      facts,
+    );
     request.onEnd({ outcome: 'answered', reply: ByteRange.of(Uint8Array.of(value)), disks: 0 });
   }
 }

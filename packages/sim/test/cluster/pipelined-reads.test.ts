@@ -32,9 +32,9 @@ async function readDuringWrite(t: TestContext, ring: Ring, member: SimMember, li
   connection.send(commandBytes(['TORC.GET', 'key', 'LEVEL', 'all']));
   await until(world, 'the first reply', () => connection.received.length === 1);
 
-  const disk = Promise.withResolvers<void>();
+  let endLoad = (): void => {};
   const load = t.mock.method(engine, 'load');
-  load.mock.mockImplementationOnce(() => disk.promise);
+  load.mock.mockImplementationOnce(() => new Promise((resolve) => (endLoad = resolve)));
   t.mock.method(engine, 'read').mock.mockImplementationOnce(() => {
     throw NEEDS_LOAD;
   });
@@ -42,10 +42,13 @@ async function readDuringWrite(t: TestContext, ring: Ring, member: SimMember, li
   await until(world, 'a read waits for the disk', () => load.mock.callCount() > 0, 10);
   await world.pass(50);
   assert.deepEqual(await askAt(world, leader, 'SET key new'), ['OK']);
-  disk.resolve();
+  endLoad();
   await until(world, 'all replies', () => connection.received.length === 1 + lines.length);
   const replies = connection.received.slice(1).flat();
-  return replies.filter((reply) => reply instanceof Uint8Array).map(textOf).filter((reply) => reply === 'old' || reply === 'new');
+  return replies
+    .filter((reply) => reply instanceof Uint8Array)
+    .map(textOf)
+    .filter((reply) => reply === 'old' || reply === 'new');
 }
 
 for (const [what, through, lines] of [

@@ -146,7 +146,8 @@ export class RingLine {
     const { ringHost: host, server, session } = call;
     if (host === undefined) return;
     const slot = new PendingSlot(this, command, this.#keysOf(command), command.comesAfterAll?.(call.args) === true);
-    if (this.#isOrderable(command)) slot.readOrder = (this.any ? this.#joined : undefined) ?? new ReadOrder(host.leaders);
+    if (this.#isOrderable(command))
+      slot.readOrder = (this.any ? this.#joined : undefined) ?? new ReadOrder(host.leaders);
     this.#joined = undefined;
     if (session.replies !== 'on') {
       session.skipReply();
