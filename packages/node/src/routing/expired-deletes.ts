@@ -79,8 +79,8 @@ export class ExpiredDeletes {
   }
 
   #schedule(): void {
-    if (this.#jobs.length === 0) return;
-    this.#timer ??= this.#node.ports.clock.setTimer(SLICE_INTERVAL_MS, () => {
+    if (this.#jobs.length === 0 || this.#timer !== undefined) return;
+    this.#timer = this.#node.ports.clock.setTimer(SLICE_INTERVAL_MS, () => {
       this.#timer = undefined;
       const job = this.#jobs.shift();
       if (job !== undefined) this.#advance(job);
