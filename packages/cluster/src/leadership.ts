@@ -308,8 +308,10 @@ export class Leadership {
    */
   suspect(partition: number, nowMs: number): void {
     this.#context.nowMs = nowMs;
-    const replica = this.#context.replicas.get(partition);
-    if (replica?.role.kind === 'follower') this.#elections.startPreVote(replica);
+    const { busy, replicas } = this.#context;
+    const replica = replicas.get(partition);
+    if (replica?.role.kind !== 'follower' || busy.isBusy(replica.role.incoming.from, nowMs)) return;
+    this.#elections.startPreVote(replica);
   }
 
   /** Whether commands may run here now. Otherwise the host holds or forwards them. */

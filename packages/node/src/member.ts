@@ -161,6 +161,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const waitRelay = new WaitRelay({ ...shared, router, life: start.life });
   new SplitProposer({ ...shared, changes, perMember: membership.partitionsPerMember }).begin();
   new CollectionsUpgrade({ ...shared, changes }).guard(recordStore.gate);
+  recordStore.announceBusy = (bytes) => peers.busyNotices.announce(bytes);
   serveFetches(peers.handlers, node);
   deleteAsLeader(parts, core);
   for (const part of [peers, startCheck, mover]) part.begin();

@@ -45,8 +45,10 @@ export abstract class RoutedRequest implements RequestHead {
   readonly writes: boolean;
   readonly level: Level;
 
-  /** Deadline on the monotonic clock. It is extended while the leader reports that a long script is running. */
+  /** Deadline on the monotonic clock. It is extended while the leader reports that the command is running. */
   deadlineMs: number;
+  /** Whether the deadline has been extended for an announced long turn, which happens at most once. */
+  hasBusyExtension = false;
   /** The partition of the command's keys. It is updated when partitions split. */
   partition = 0;
   /** Sequence number. Together with the node and its boot, it forms the request id. */
@@ -190,6 +192,8 @@ export interface CommandRunner {
    * current value. Returns `undefined` for any other command.
    */
   hintableKeys(body: Uint8Array): readonly EngineKey[] | undefined;
+  /** Whether `hintableKeys` would return keys. It does not list them, which takes long if there are many. */
+  isHintable(body: Uint8Array): boolean;
   /** Returns the condition for which a blocking command waits. Throws a `CodecError` for any other body. */
   interestOf(body: Uint8Array): Interest;
   /** Repeats a SCRIPT subcommand that a peer has received. Returns whether a running script was killed. */

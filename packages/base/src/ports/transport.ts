@@ -58,6 +58,8 @@ export interface Connection {
   readonly peer: PeerIdentity | undefined;
   /** The size of the messages that are queued but not yet transmitted. 0 once the connection has ended. */
   readonly queuedBytes: number;
+  /** True if, after a write, further messages cannot be transmitted until a later event-loop turn, as with TLS. */
+  readonly writesOncePerTurn?: boolean;
   /**
    * Queues `bytes[start, end)` as one message, to be sent at the end of the event-loop turn. The bytes are copied, so
    * the caller may reuse the buffer. With `isHeld`, the message may stay queued until `push`, `close`, or the next
@@ -67,8 +69,11 @@ export interface Connection {
   /**
    * Sends all queued messages as soon as possible, including those that `send` was allowed to delay (its `isHeld`
    * argument). This method is optional, but an implementation without it must never delay messages.
+   *
+   * With `isImmediate`, the caller is about to block the event loop. The messages are then transmitted before the call
+   * returns, unless an earlier write is still in progress.
    */
-  push?(): void;
+  push?(isImmediate?: boolean): void;
   /** Closes the connection. Does nothing if it is already closed. */
   close(): void;
 }
@@ -135,6 +140,9 @@ export const COLLECTIONS = 'collections';
  */
 export const REDIS_8_COMMANDS = 'redis-8-commands';
 
+/** Feature: the node accepts `busy`, a peer's notice of a long event-loop turn. */
+export const BUSY_NOTICES = 'busy-notices';
+
 /** Feature: the node stores function libraries. Like `USERS`, it is not announced by an embedded node. */
 export const FUNCTIONS = 'functions';
 
@@ -164,6 +172,7 @@ export const FEATURES: readonly string[] = [
   SCRIPTS,
   COLLECTIONS,
   REDIS_8_COMMANDS,
+  BUSY_NOTICES,
 ];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {

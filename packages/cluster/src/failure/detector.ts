@@ -2,6 +2,7 @@
  * A local failure detector, used for routing requests. A peer is considered down if it refused a connection, or has
  * sent nothing for a second despite a pending request. The ring-wide status of a member comes from gossip instead.
  */
+import { BusyNodes } from './busy-nodes.ts';
 
 /** How long a peer must have sent nothing before it can be considered down. */
 export const SILENT_MS = 1000;
@@ -26,6 +27,8 @@ interface Contact {
 }
 
 export class SilenceDetector {
+  /** The silence of a peer that has announced a long turn is counted from the end of its notice. */
+  readonly busy: BusyNodes = new BusyNodes();
   readonly #contacts = new Map<number, Contact>();
   /** When `runs` was last called. It is called periodically, so a long gap means that this process was paused. */
   #ranMs = Number.POSITIVE_INFINITY;
@@ -72,7 +75,8 @@ export class SilenceDetector {
   isDown(actor: number, nowMs: number): boolean {
     const { heardMs, askedMs, isRefused } = this.#at(actor, nowMs);
     const awakeMs = Math.min(nowMs, this.#ranMs + SURE_MS);
-    return isRefused || (awakeMs - heardMs >= SILENT_MS && awakeMs - askedMs >= ANSWER_MS);
+    const silentMs = awakeMs - Math.max(heardMs, this.busy.untilMs(actor));
+    return isRefused || (silentMs >= SILENT_MS && awakeMs - askedMs >= ANSWER_MS);
   }
 
   /**

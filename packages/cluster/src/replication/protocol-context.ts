@@ -3,6 +3,7 @@
  * node.
  */
 import type { Probe } from '@torc/base/ports/probe';
+import { BusyNodes } from '../failure/busy-nodes.ts';
 import type { Comparison, Copies, Tables } from './changes.ts';
 import { type Flaws, flawsOf } from './flaws.ts';
 import { Horizon } from './horizon.ts';
@@ -92,6 +93,8 @@ export interface ProtocolParts {
    * reason other than a message or a command.
    */
   readonly wake?: () => void;
+  /** The nodes that have announced a long turn, including this one. Default: none. */
+  readonly busy?: BusyNodes;
 }
 
 /**
@@ -130,6 +133,7 @@ export class ProtocolContext {
   readonly tables: Tables;
   readonly holdsCommands: () => boolean;
   readonly wake: () => void;
+  readonly busy: BusyNodes;
   /**
    * The reasons why each node should not lead (`Ack.condition` bits), including this node. Nodes with none are omitted.
    */
@@ -185,6 +189,7 @@ export class ProtocolContext {
     this.pace = parts.pace ?? atOnce;
     this.holdsCommands = parts.holdsCommands ?? (() => false);
     this.wake = parts.wake ?? (() => {});
+    this.busy = parts.busy ?? new BusyNodes();
     this.node = node;
     this.boot = boot;
     this.copies = copies;

@@ -60,6 +60,10 @@ export class ForwardedRunner implements CommandRunner {
     return command?.isHintable(this.#args) === true ? commandKeys(command, this.#call) : undefined;
   }
 
+  isHintable(body: Uint8Array): boolean {
+    return this.#decode(body)?.isHintable(this.#args) === true;
+  }
+
   interestOf(body: Uint8Array): Interest {
     // The arguments are kept, and `body` is a part of a larger message.
     const reader = new BodyReader(body.slice());

@@ -9,6 +9,7 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Random } from '@torc/base/ports/random';
 import { COLLECTIONS, type Connection, type ConnectionHandler, type Transport } from '@torc/base/ports/transport';
 import { CodecError } from '@torc/base/errors';
+import type { BusyNodes } from '@torc/cluster/failure/busy-nodes';
 import type { SilenceDetector } from '@torc/cluster/failure/detector';
 import { ROUND_MS } from '@torc/cluster/gossip/gossip';
 import { runAside } from '@torc/storage/run-aside';
@@ -16,6 +17,7 @@ import { encodeMessageInto, LEAD_BODY_AT, messageBytes } from '@torc/wire/peer/c
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Deadlines } from '../time/deadlines.ts';
+import { BusyNotices } from './busy-notices.ts';
 import { KnownFeatures } from './known-features.ts';
 import { PeerHandlers } from './peer-handlers.ts';
 import { receiveMessage } from './receive-message.ts';
@@ -71,6 +73,8 @@ export class Peers {
   readonly #parts: PeersParts;
   readonly #links = new Map<number, Link>();
   readonly speaking: Speaking;
+  readonly busy: BusyNodes;
+  readonly busyNotices: BusyNotices;
   readonly knownFeatures: KnownFeatures = new KnownFeatures();
   /** The incoming connections that carry published messages. */
   readonly #publishing = new Speaking((actor) => this.handlers.emit('publisher-left', actor));
@@ -93,6 +97,8 @@ export class Peers {
     this.#ports = ports;
     this.#parts = parts;
     this.speaking = new Speaking((actor) => this.handlers.emit('left', actor));
+    this.busy = parts.detector.busy;
+    this.busyNotices = new BusyNotices({ ...parts, clock: ports.clock, peers: this, busy: this.busy });
     parts.ring.onChange(() => this.#meetMembers());
   }
 
@@ -202,6 +208,13 @@ export class Peers {
     return connection;
   }
 
+  /** The open connections on which messages go to the peer: this node's own, and the one that `sendBack` uses. */
+  connectionsTo(actor: number): Connection[] {
+    const link = this.#links.get(actor);
+    if (link === undefined) return [];
+    return [link.isOpen ? link.connection : undefined, this.speaking.of(actor)].filter((one) => one !== undefined);
+  }
+
   /** Whether the peer supports a feature. Returns false while there is no connection to it. */
   hasFeature(actor: number, feature: string): boolean {
     return this.#links.get(actor)?.connection?.peer?.features.includes(feature) === true;
@@ -256,6 +269,8 @@ export class Peers {
 
   #send(connection: Connection, message: PeerMessage, isHeld = false): boolean {
     const length = messageBytes(message);
+    // Nothing else from this node arrives on the connection until a large message has been transmitted.
+    this.busyNotices.announce(length);
     const bytes = length <= OUT.length ? OUT : new Uint8Array(length);
     try {
       encodeMessageInto(message, bytes, 0);
@@ -373,8 +388,13 @@ export class Peers {
     for (const waiting of link.waiting.values()) waiting.resolve(why);
   }
 
+  #decode(bytes: Uint8Array, start: number, end: number): PeerMessage | undefined {
+    this.busyNotices.announce(end - start);
+    return receiveMessage(bytes, start, end, this.#parts.stamps);
+  }
+
   #received(link: Link, bytes: Uint8Array, start: number, end: number): void {
-    const message = receiveMessage(bytes, start, end, this.#parts.stamps);
+    const message = this.#decode(bytes, start, end);
     if (message === undefined) {
       link.connection?.close();
       return;
@@ -406,7 +426,7 @@ export class Peers {
         // Ignore the message and close the connection if the sender is not in `#links`. That happens only if the sender
         // or this node has been removed from the cluster. A member that is too old is treated alike.
         const isWelcome = this.#links.has(from) && !(isOld && ring.topology.allowsCollections === true);
-        const message = isWelcome ? receiveMessage(bytes, start, end, this.#parts.stamps) : undefined;
+        const message = isWelcome ? this.#decode(bytes, start, end) : undefined;
         if (message === undefined) {
           connection.close();
           return;
@@ -486,7 +506,10 @@ export class Peers {
     detector.runs(clock.monotonicMs());
     this.#round = clock.setTimer(ROUND_MS, () => {
       this.#roundSoon();
+      const nowMs = clock.monotonicMs();
       for (const link of this.#links.values()) {
+        // A busy peer's own heartbeats may be queued behind a large message, so it cannot ask for signs of life.
+        if (this.busy.isBusy(link.actor, nowMs)) link.isWanted = true;
         if (!link.isOpen || detector.owesAnswer(link.actor)) this.#sendBeat(link);
       }
       this.handlers.round();

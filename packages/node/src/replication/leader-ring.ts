@@ -285,7 +285,7 @@ export class LeaderRing {
   }
 
   #createProtocol(): Leadership {
-    const { clock, node, probe, ring } = this.#parts;
+    const { clock, node, peers, probe, ring } = this.#parts;
     const { catchUps } = this.counts;
     const parts: ProtocolParts = {
       node: node.identity.actor,
@@ -296,6 +296,7 @@ export class LeaderRing {
       pace: (kind: PacedWork, work: () => void): boolean => node.pacer.attempt(kind, work),
       holdsCommands: (): boolean => this.#observer?.holdsCommands === true,
       wake: (): void => this.#ticker.wake(),
+      busy: peers.busy,
       tables: this.transfers,
       copies: this.copies,
       options: probe.cruel('short-backlogs') ? { ...LEADER_OPTIONS, ...SHORT_BACKLOGS } : LEADER_OPTIONS,

@@ -11,7 +11,9 @@
  *    started after the client got its reply would overwrite later writes.
  * 4. Every command completes by its deadline. On a timeout, a write that a leader may have received has an unknown
  *    outcome, and any other command is rejected.
+ * 5. A leader that has announced a long turn is not silent, so its commands are not sent elsewhere meanwhile.
  */
+import { type BusyNodes, busyMsFor, MAX_BUSY_MS } from '@torc/cluster/failure/busy-nodes';
 import type { Hints } from '@torc/cluster/hints/hints';
 import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { RequestId } from '@torc/cluster/replication/messages';
@@ -38,6 +40,9 @@ const MAX_HOPS = 3;
  */
 const EXTENSION_MS = 3000;
 
+/** A long turn that ended this recently may still delay commands, because its writes have yet to be committed. */
+const RECENTLY_BUSY_MS = 1000;
+
 const TOO_LARGE: RequestOutcome = rejected(
   'batch-too-large',
   `command too large for a ring (at most ${LEADER_LIMITS.changesBytes} bytes); nothing was written`,
@@ -49,7 +54,11 @@ const NO_LEADER = "no leader of the key's partition could be reached before the 
 
 export interface CommandsParts extends Needs<'clock' | 'deadlines'> {
   readonly counts: RequestCounts;
-  readonly routes: Pick<Routes, 'to' | 'heard' | 'leaderOf' | 'isReachable' | 'hasMajority' | 'demandOf'>;
+  readonly routes: Pick<
+    Routes,
+    'to' | 'heard' | 'leaderOf' | 'isReachable' | 'hasMajority' | 'demandOf' | 'replicasOf'
+  >;
+  readonly busy: Pick<BusyNodes, 'isBusy' | 'untilMs'>;
   readonly node: number;
   readonly life: number;
   /** Returns a hybrid logical clock timestamp above all those known to this node. */
@@ -202,13 +211,14 @@ export class Commands {
   }
 
   tick(nowMs: number): void {
-    const { node, routes } = this.#parts;
+    const { busy, node, routes } = this.#parts;
     this.#silence.tick(nowMs);
     if (this.#open.size === 0 && this.held.size === 0) return;
     const silent = new Set<number>();
     this.#open.forEach((request) => {
       const { at, partition, sentMs, weak } = request;
       if (weak !== undefined) return;
+      if (at !== undefined && at !== node && busy.isBusy(at, nowMs)) this.#silence.heard(at);
       // A `WAIT` request may be delayed by a slow follower, so its delay does not show that the leader is unresponsive.
       const awaitsFollower = at !== undefined && isCopyCount(request);
       const isSilent = !awaitsFollower && this.#silence.isSilent(at, sentMs);
@@ -260,7 +270,7 @@ export class Commands {
       return false;
     }
     const nowMs = this.#parts.sendTimeMs(to);
-    const mostMs = writes && request.mayBeWeak ? LEADER_PATIENCE_MS : Number.POSITIVE_INFINITY;
+    const mostMs = writes && request.mayBeWeak ? LEADER_PATIENCE_MS + busyMsFor(body.length) : Number.POSITIVE_INFINITY;
     const withinMs = Math.max(0, Math.floor(Math.min(request.deadlineMs - nowMs, mostMs)));
     if (request.attempt === 0 && body.length > 0)
       counts.routed(writes ? 'write' : 'read', to === node ? 'here' : 'forwarded');
@@ -369,9 +379,20 @@ export class Commands {
   #expire(): void {
     const nowMs = this.#parts.clock.monotonicMs();
     this.#open.forEach((request) => {
+      if (request.deadlineMs <= nowMs) this.#extendIfBusy(request, nowMs);
       if (request.deadlineMs > nowMs) this.#expireBy(request.deadlineMs);
       else this.#end(request, request.mayHaveWritten ? TIMED_OUT : unavailable(request, NO_LEADER));
     });
+  }
+
+  /** Extends the deadline of a request that may have lost its time to a long turn of this node or of a replica. */
+  #extendIfBusy(request: RoutedRequest, nowMs: number): void {
+    const { busy, node, routes } = this.#parts;
+    if (request.hasBusyExtension || isCopyCount(request)) return;
+    const involved = [node, ...routes.replicasOf(request.partition)];
+    if (involved.every((one) => busy.untilMs(one) < nowMs - RECENTLY_BUSY_MS)) return;
+    request.hasBusyExtension = true;
+    request.deadlineMs = nowMs + MAX_BUSY_MS;
   }
 }
 

@@ -11,6 +11,7 @@
  * 5. A long script or command runs outside this class, on held keys. It is then executed again, and applies its
  *    writes in one turn. Meanwhile the senders of waiting commands get reports, which extend their deadlines.
  * 6. Reads run in the order of their arrival, except those that are reported as running.
+ * 7. A retry continues the work of an earlier attempt that is still running here, or that has just finished too late.
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
@@ -63,8 +64,11 @@ const NONE: readonly Quorum[] = [];
 /** The interval between reports about a long script. It is below the time after which a silent leader is suspected. */
 const REPORT_MS = 100;
 
-/** After a report, a command that only a leader can run may still start for this long. */
+/** After a report, a command that cannot become a hint may still start for this long. */
 const START_WITHIN_MS = 2000;
+
+/** How long the work of a command that finished too late is kept for its retry. */
+const KEEP_FINISHED_MS = 2000;
 
 export class Execution {
   readonly expiredDeletes: ExpiredDeletes;
@@ -79,6 +83,8 @@ export class Execution {
   readonly #servedSinceMs = new Map<number, number>();
   /** Commands that wait for a disk read or a long script, by request id. A later attempt replaces an earlier one. */
   readonly #loading = new Map<string, ForwardedRequest>();
+  /** The bodies of commands whose wait ended after their time limit, by request id. */
+  readonly #finishedLate = new Map<string, Uint8Array>();
   readonly #repeatsScripts: boolean;
   #isReportDue = false;
   #tokens = 0;
@@ -110,11 +116,25 @@ export class Execution {
    * which saves a clock read.
    */
   execute(request: ForwardedRequest, nowMs: number): number {
+    const mayBeKnown = request.attempt > 1 && (this.#loading.size > 0 || this.#finishedLate.size > 0);
+    return mayBeKnown && this.#joinsEarlierAttempt(request) ? nowMs : this.#start(request, nowMs);
+  }
+
+  /** Lets a retry take over the work of an earlier attempt. Returns true if that work is still in progress. */
+  #joinsEarlierAttempt(request: ForwardedRequest): boolean {
+    const id = requestIdText(request);
+    const earlier = this.#loading.get(id);
+    request.body = earlier?.body ?? this.#finishedLate.get(id) ?? request.body;
+    this.#finishedLate.delete(id);
+    if (earlier !== undefined) this.#suspend(id, request);
+    return earlier !== undefined;
+  }
+
+  #start(request: ForwardedRequest, nowMs: number): number {
     const { partition, sentMs } = request;
     const leadership = this.#parts.leadership();
-    if (this.#loading.size > 0) this.#loading.delete(requestIdText(request));
     const sinceMs = this.#servedSinceMs.get(partition) ?? Number.POSITIVE_INFINITY;
-    const isInTime = sentMs >= sinceMs && nowMs <= sentMs + request.withinMs;
+    const isInTime = sentMs >= sinceMs && !request.isLate(nowMs);
     if (leadership?.canRun(partition) !== true || !isInTime || !this.#parts.routes.hasMajority(partition)) {
       request.end('elsewhere', leadership?.leaderOf(partition));
     } else if (isCopyCount(request)) this.#countCopies(leadership, request, nowMs);
@@ -198,6 +218,7 @@ export class Execution {
   #run(leadership: Leadership, request: ForwardedRequest, nowMs: number): number {
     const { copies, appends, node } = this.#parts;
     const { body, partition } = request;
+    node.recordStore.announceBusy(body.length);
     copies.begin(request.firstSent);
     const result = body.length === 0 ? undefined : this.#parts.runner().run(body, partition, nowMs);
     const { expired } = node.recordStore.running;
@@ -301,15 +322,28 @@ export class Execution {
   #executeAfter(loaded: Promise<void>, request: ForwardedRequest): void {
     const { clock } = this.#parts.node.ports;
     const id = requestIdText(request);
-    this.#loading.set(id, request);
-    if (!request.writes && !request.isReported && this.#parts.allSupportScripts()) request.reportRunning();
+    this.#suspend(id, request);
     const execute = (): void => {
-      if (this.#loading.get(id) !== request) return;
-      this.execute(request, clock.monotonicMs());
+      const latest = this.#loading.get(id);
+      if (latest?.body !== request.body) return;
+      const nowMs = clock.monotonicMs();
+      this.#loading.delete(id);
+      if (latest.isLate(nowMs)) this.#keepForRetry(id, latest.body);
+      this.#start(latest, nowMs);
       this.#parts.wake();
     };
     void runAside(clock, loaded.then(execute));
     this.#scheduleReport();
+  }
+
+  #suspend(id: string, request: ForwardedRequest): void {
+    this.#loading.set(id, request);
+    if (!request.writes && !request.isReported && this.#parts.allSupportScripts()) request.reportRunning();
+  }
+
+  #keepForRetry(id: string, body: Uint8Array): void {
+    this.#finishedLate.set(id, body);
+    this.#parts.node.ports.clock.setTimer(KEEP_FINISHED_MS, () => this.#finishedLate.delete(id));
   }
 
   #scheduleReport(): void {
@@ -326,9 +360,10 @@ export class Execution {
   #report(request: ForwardedRequest, nowMs: number): void {
     request.reportRunning();
     // A write that its sender may turn into a hint keeps its time limit, because the sender relies on that limit. If
-    // the write is too late, it is returned to the sender, which sends it again.
-    request.needsLeader ??= this.#parts.runner().hintableKeys(request.body) === undefined;
-    if (request.needsLeader) request.withinMs = Math.max(request.withinMs, nowMs + START_WITHIN_MS - request.sentMs);
+    // the write is too late, it is returned to the sender, which sends it again, and the retry applies the result.
+    request.mayBecomeHint ??= request.writes && this.#parts.runner().isHintable(request.body);
+    if (request.mayBecomeHint) return;
+    request.withinMs = Math.max(request.withinMs, nowMs + START_WITHIN_MS - request.sentMs);
   }
 
   #answer(request: ForwardedRequest): void {

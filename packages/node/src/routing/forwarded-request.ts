@@ -39,11 +39,12 @@ export class ForwardedRequest implements RequestId, SentEnd {
   readonly level: Level;
   readonly writes: boolean;
   readonly isAgain: boolean;
-  readonly body: Uint8Array;
 
+  /** The runner recognizes a command that it has suspended by this array, so a retry adopts the earlier attempt's. */
+  body: Uint8Array;
   withinMs: number;
-  /** Whether only a leader can run the command. Determined when first needed. */
-  needsLeader: boolean | undefined = undefined;
+  /** Whether the command is a write that its sender may turn into a hint. Determined when first needed. */
+  mayBecomeHint: boolean | undefined = undefined;
   /** Whether `reportRunning` has been called. */
   isReported = false;
   what: EndKind = 'answered';
@@ -77,6 +78,11 @@ export class ForwardedRequest implements RequestId, SentEnd {
 
   get sentMs(): number {
     return this.#sender.sentMs;
+  }
+
+  /** Whether the time within which the command had to start has passed. */
+  isLate(nowMs: number): boolean {
+    return nowMs > this.sentMs + this.withinMs;
   }
 
   ran({ reply, heldBy }: CommandResult): void {

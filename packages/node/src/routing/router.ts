@@ -123,6 +123,7 @@ export class Router implements LeaderApi, ReplicationObserver {
       node,
       routes,
       counts: this.counts,
+      busy: peers.busy,
       stamp: () => stamps.advance(),
       hints: () =>
         parts.leadership()?.hints ?? { serial: Infinity, areDelivered: () => parts.copies.hinted.count === 0 },

@@ -69,6 +69,10 @@ export class Routes {
     return near >= demand.weak.count;
   }
 
+  replicasOf(partition: number): readonly number[] {
+    return this.#parts.partitions().countedOf(partition);
+  }
+
   demandOf(partition: number, level: Level): Demand | Impossible {
     const { ring } = this.#parts;
     const partitions = this.#parts.partitions();

@@ -128,6 +128,8 @@ export class RecordStore {
   onWriteWhileHeld: ((key: EngineKey) => void) | undefined;
   /** Like `onWrite`. It is set while clients wait for keys (`blocking/waiters.ts`). */
   onWriteWhileWaiting: ((key: EngineKey) => void) | undefined;
+  /** Called with the size of work that is about to be done in one turn. A ring member then warns its peers. */
+  announceBusy: (bytes: number) => void = () => {};
   readonly #values = new ValueCopier();
   /**
    * Copies the values of transactions into their records. One instance serves all transactions, because consecutive

@@ -384,6 +384,7 @@ export class WriteSet implements PageReader, PageEditor {
     const totals = this.#writes.at(-1) ?? NO_WRITES;
     const pages = this.#pages?.all;
     if (this.#journal.end > 0) store.running.requireRoom(this.logBytes);
+    store.announceBusy(this.logBytes);
     // A head whose patch is given up uses two timestamps.
     store.reserveStamps(totals, 2 * this.#writes.length + 1);
     this.#requireNoRollback();

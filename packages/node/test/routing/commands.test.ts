@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ByteRange } from '@torc/base/byte-range';
 import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
+import { BusyNodes, MAX_BUSY_MS } from '@torc/cluster/failure/busy-nodes';
 import { demandOf } from '@torc/cluster/quorum/demand';
 import { Commands } from '../../src/routing/commands.ts';
 import { CallbackRequest, type RequestOutcome, type RoutedRequest } from '../../src/request.ts';
@@ -25,6 +26,7 @@ interface World {
   readonly sent: SentCommand[];
   readonly ends: string[];
   readonly counts: RequestCounts;
+  readonly busy: BusyNodes;
   leader: number | undefined;
   ask(text: string, writes?: boolean, withinMs?: number): void;
 }
@@ -36,8 +38,10 @@ function world(): World {
   const sent: SentCommand[] = [];
   const ends: string[] = [];
   const counts = new RequestCounts();
+  const busy = new BusyNodes();
   const self: World = {
     scheduler,
+    busy,
     counts,
     clock,
     here,
@@ -48,6 +52,7 @@ function world(): World {
       clock,
       deadlines: new Deadlines(clock),
       counts,
+      busy,
       node: 1,
       life: 1,
       stamp: () => 100,
@@ -59,6 +64,7 @@ function world(): World {
         },
         isReachable: () => true,
         hasMajority: () => true,
+        replicasOf: () => [1, 2, 3],
         demandOf: (_, level) => demandOf(level, REPLICAS, 'a'),
       },
       hints: () => ({ serial: 0, areDelivered: () => true }),
@@ -205,4 +211,19 @@ test('a command at a silent leader goes to the next one as soon as that is known
     ring.here.map(({ isAgain }) => isAgain),
     [true],
   );
+});
+
+test('a long turn of a replica extends the deadline of a command only once', async () => {
+  const ring = world();
+  ring.leader = 2;
+  ring.ask('a', true, 1000);
+  let notices = 0;
+  const renew = (): void => {
+    ring.busy.note(3, (notices += 1), MAX_BUSY_MS, ring.clock.monotonicMs());
+    ring.clock.setTimer(500, renew);
+  };
+  renew();
+  await ring.scheduler.runUntil(() => ring.ends.length > 0, 60_000);
+  assert.deepEqual(ring.ends, ['a unknown']);
+  assert.equal(Math.floor(ring.clock.monotonicMs() / 100) * 100, 1000 + MAX_BUSY_MS);
 });

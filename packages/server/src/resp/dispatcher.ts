@@ -105,6 +105,7 @@ export class Dispatcher {
 
   #route(command: Command, local: LeaderApi['local']): boolean {
     const ring = this.#ring;
+    this.#call.node.announceBusy(sizeOf(this.#call, command));
     if (ring.any && ring.waitsBehind(command)) this.#decoder.rewind();
     else if (!ring.followsReads && this.#beginsLocally(command, local)) {
       const { broker } = this.#call.node;
@@ -183,6 +184,12 @@ export class Dispatcher {
     });
     void runAside(this.#server.clock, resumed);
   }
+}
+
+/** The size in bytes of a command's arguments, or of the transaction that it runs. */
+function sizeOf({ args, session }: Call, { runsQueue }: Command): number {
+  if (runsQueue === true) return session.transaction?.keptBytes ?? 0;
+  return (args.ends[args.count - 1] as number) - (args.starts[0] as number);
 }
 
 /**

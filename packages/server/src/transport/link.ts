@@ -8,6 +8,8 @@ export interface ByteLink {
    * node sends (its hello) must carry the same name.
    */
   readonly provenNode?: string | undefined;
+  /** See `Connection.writesOncePerTurn`. */
+  readonly writesOncePerTurn?: boolean;
   /** Starts delivering events. Must be called once, before any other method. */
   begin(events: LinkEvents): void;
   /** Sends as many of the first `length` bytes as possible without blocking, and returns that number. */

@@ -100,6 +100,10 @@ export class PeerConnection implements Connection, LinkEvents {
     return this.#queue.countedBytes;
   }
 
+  get writesOncePerTurn(): boolean {
+    return this.#link.writesOncePerTurn === true;
+  }
+
   /** Whether this is an incoming connection that has not completed its handshake. */
   get isStranger(): boolean {
     return this.#dialing === undefined && this.#state === 'opening';

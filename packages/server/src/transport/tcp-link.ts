@@ -55,6 +55,11 @@ export class TcpLink implements ByteLink {
     return new TcpLink(clock, dial);
   }
 
+  /** Node.js reports the end of a TLS write in a later phase of the event loop, and buffers other writes until then. */
+  get writesOncePerTurn(): boolean {
+    return this.#socket !== undefined && 'encrypted' in this.#socket;
+  }
+
   begin(events: LinkEvents): void {
     const source = this.#source;
     this.#events = events;

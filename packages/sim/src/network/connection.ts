@@ -147,8 +147,11 @@ export class SimConnection implements Connection {
     return 'slow';
   }
 
-  push(): void {
-    if (this.#state !== 'ended') this.#flushSoon();
+  push(isImmediate = false): void {
+    const { clock } = this.#parts.owner;
+    const isBlocked = clock.monotonicMs() > clock.scheduler.nowMs();
+    if (isImmediate && this.#state === 'open' && !isBlocked) this.#pipe.flow();
+    else if (this.#state !== 'ended') this.#flushSoon();
   }
 
   close(): void {

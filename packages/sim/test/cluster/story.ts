@@ -31,6 +31,8 @@ export interface StoryShape extends Pick<ClusterShape, 'voters' | 'hasFixedAutho
   readonly absent?: readonly string[];
   /** Features that no member announces at first. */
   readonly lacks?: readonly string[];
+  /** Overrides for the small, randomly chosen engine options. */
+  readonly engine?: SimMember['engineOptions'];
 }
 
 /** `count` nodes of a data centre, on hosts of their own: `a1`, `a2`, and so on. */
@@ -63,6 +65,7 @@ export class Story {
     spareAfterMs,
     absent,
     lacks = [],
+    engine = {},
     voters,
     hasFixedAuthority,
   }: StoryShape): Promise<Story> {
@@ -86,7 +89,7 @@ export class Story {
       }),
       accuse: (what) => assert.fail(what),
     });
-    for (const member of world.members) member.lacks = lacks;
+    for (const member of world.members) Object.assign(member, { lacks, engineOptions: { ...engine } });
     await world.start(absent);
     return new Story(world, random.fork('story'), probe);
   }

@@ -143,6 +143,7 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   'listed-keys': [21, struct({ ...reply, next: u53, keys: list(key, 'pageEntries') })],
   fetch: [22, struct({ ...request, bucket: u16, key })],
   fetched: [23, struct({ ...reply, record: optional(blob('recordBytes')) })],
+  busy: [24, struct({ sequence: u53, durationMs: u32 })],
   gossip: [32, envelope],
   'merge-users': [40, struct({ ...request, document })],
   'users-merged': [41, struct({ ...reply, document: optional(document) })],

@@ -143,6 +143,18 @@ export interface Beat extends Sent {
   readonly nowMs: number;
 }
 
+/**
+ * Announces that the sender may be silent for a while because of a long event-loop turn. Sent only to nodes that
+ * advertise the protocol feature `busy-notices`.
+ */
+export interface Busy extends Sent {
+  readonly kind: 'busy';
+  /** Counts the sender's notices since its start, from 1: u53. A notice replaces those with lower numbers. */
+  readonly sequence: number;
+  /** The longest that the silence may last, or 0 if the work has ended: u32. */
+  readonly durationMs: number;
+}
+
 /** Carries a replication message, which has its own encoding (`docs/internals/protocols/leader-messages.md`). */
 export interface Lead extends Sent {
   readonly kind: 'lead';
@@ -285,6 +297,7 @@ export type PeerMessage =
   | WantTopology
   | TopologyIs
   | Beat
+  | Busy
   | GossipEnvelope
   | ListKeys
   | ListTypedKeys

@@ -9,7 +9,7 @@
  *    replica has every committed entry.
  * 6. An idle leader does not renew its lease, but a node that rejoins must not be able to depose it. So a leader that
  *    receives a pre-vote request sends its followers a heartbeat. Followers wait one lease period for that heartbeat
- *    before they grant the pre-vote.
+ *    before they grant the pre-vote. They refuse it while the leader is in a long turn that it has announced.
  *
  * Election timeouts are staggered so that a partition's preferred leader times out first. Raft, which has no preferred
  * leader, randomises them instead.
@@ -174,7 +174,7 @@ export class Elections {
    * prove that it is alive, so that a returning node cannot depose it.
    */
   #stickinessMs({ preVote, role }: Replica, candidate: number): number {
-    const { flaws, nowMs, options, timeouts } = this.#context;
+    const { busy, flaws, nowMs, options, timeouts } = this.#context;
     if (flaws.leaseIgnored) return 0;
     if (role.kind === 'leader') {
       // Another node has started a pre-vote, so prove that this leader is still alive by sending an append. If no
@@ -182,7 +182,9 @@ export class Elections {
       if (role.state.waits.length === 0) this.#leader.wait(role.state, this.#leader.confirm(role.state), () => {});
       return options.leaseMs;
     }
-    if (role.kind !== 'follower' || role.incoming.from === candidate || preVote !== undefined) return 0;
+    if (role.kind !== 'follower' || role.incoming.from === candidate) return 0;
+    if (busy.isBusy(role.incoming.from, nowMs)) return options.leaseMs;
+    if (preVote !== undefined) return 0;
     const { leaseEndMs } = role.incoming;
     if (nowMs < leaseEndMs) return leaseEndMs - nowMs;
     let doubt = this.#doubted.get(role.incoming);

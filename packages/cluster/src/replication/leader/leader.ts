@@ -480,15 +480,18 @@ export class Leader {
    * timeout this returns `lost`, and the leader steps down.
    */
   #checkQuorum(state: LeaderState, stalledMs: number): 'held' | 'lost' {
-    const { nowMs, options, timeouts } = this.#context;
+    const { busy, nowMs, options, timeouts } = this.#context;
+    const { replicas } = state.replica.placement;
     if (nowMs > state.handOverEndMs) state.successor = undefined;
     // The leader is waiting for a majority if an operation is waiting for a commit. It is also waiting if it has an
     // uncommitted write, even when no operation asked to be notified of that commit.
     const isWaiting = state.waits.length > 0 || (state.serves && !isCommitted(state, state.touched));
-    const waitedMs = isWaiting ? nowMs - Math.max(state.waitingSinceMs, state.group?.advancedMs ?? 0) : 0;
+    const sinceMs = Math.max(state.waitingSinceMs, state.group?.advancedMs ?? 0);
+    const waitedMs = isWaiting ? busy.waitedMs(replicas, sinceMs, nowMs) : 0;
     if (state.successor === undefined) state.isHolding = waitedMs > options.leaseMs + timeouts.extraMs;
     const stuckMs = options.stuckMs + timeouts.extraMs + stalledMs;
-    return waitedMs > stuckMs || (!state.serves && nowMs - state.progressMs > stuckMs) ? 'lost' : 'held';
+    const startingMs = state.serves ? 0 : busy.waitedMs(replicas, state.progressMs, nowMs);
+    return Math.max(waitedMs, startingMs) > stuckMs ? 'lost' : 'held';
   }
 
   /**

@@ -1,0 +1,48 @@
+/** Tests how long notices of long turns are believed, and their effect on the failure detector. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BusyNodes, busyMsFor, MAX_BUSY_MS, MIN_BUSY_BYTES } from '../../src/failure/busy-nodes.ts';
+import { SILENT_MS, SilenceDetector } from '../../src/failure/detector.ts';
+
+test('the announced time grows with the size of the work, up to a maximum', () => {
+  const sizes = [MIN_BUSY_BYTES - 1, MIN_BUSY_BYTES, 2 * 1024 * 1024, Number.POSITIVE_INFINITY];
+  assert.deepEqual(sizes.map(busyMsFor), [0, 512, 2048, MAX_BUSY_MS]);
+});
+
+test('a notice is believed for at most the maximum, whatever it asks for', () => {
+  const busy = new BusyNodes();
+  busy.note(2, 1, 0xffffffff, 1000);
+  assert.equal(busy.isBusy(2, 1000 + MAX_BUSY_MS - 1), true);
+  assert.equal(busy.isBusy(2, 1000 + MAX_BUSY_MS), false);
+  assert.equal(busy.isBusy(3, 1000), false);
+});
+
+test('a copy of a notice that arrives after the withdrawal is ignored', () => {
+  const busy = new BusyNodes();
+  busy.note(2, 1, 3000, 1000);
+  busy.note(2, 2, 0, 1200);
+  busy.note(2, 1, 3000, 1300);
+  assert.equal(busy.untilMs(2), 1200);
+});
+
+test('the notices of a restarted node are accepted from number 1', () => {
+  const busy = new BusyNodes();
+  busy.note(2, 7, 3000, 1000);
+  busy.forget(2);
+  assert.equal(busy.isBusy(2, 1100), false);
+  busy.note(2, 1, 500, 1200);
+  assert.equal(busy.untilMs(2), 1700);
+});
+
+test('the silence of a busy peer counts from the end of its notice, but a refused connection counts at once', () => {
+  const detector = new SilenceDetector();
+  for (const peer of [2, 3]) {
+    detector.heard(peer, 0);
+    detector.asked(peer, 0);
+    detector.busy.note(peer, 1, 3000, 0);
+  }
+  detector.refused(3, 10);
+  assert.equal(detector.isDown(3, 10), true);
+  assert.equal(detector.isDown(2, 3000 + SILENT_MS - 1), false);
+  assert.equal(detector.isDown(2, 3000 + SILENT_MS), true);
+});

@@ -1,0 +1,115 @@
+/** Tests when notices of long turns are sent and withdrawn, and on which connections. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BUSY_NOTICES, type Connection, type SendResult } from '@torc/base/ports/transport';
+import { BusyNodes, MAX_BUSY_MS } from '@torc/cluster/failure/busy-nodes';
+import { SimClock } from '@torc/sim/clock';
+import { Scheduler } from '@torc/sim/scheduler';
+import { decodeMessage } from '@torc/wire/peer/codec';
+import { BusyNotices } from '../../src/peers/busy-notices.ts';
+import { PeerHandlers } from '../../src/peers/peer-handlers.ts';
+
+const KIB = 1024;
+
+class FakeConnection implements Connection {
+  readonly kind = 'urgent';
+  readonly peer: Connection['peer'];
+  readonly writesOncePerTurn: boolean;
+  queuedBytes = 0;
+  /** The durations of the notices that were transmitted at once. */
+  readonly durations: number[] = [];
+  readonly #queued: number[] = [];
+
+  constructor(features: readonly string[], isTls: boolean) {
+    this.peer = { clusterId: 'c', node: 'n2', boot: 1, formatNumber: 1, features };
+    this.writesOncePerTurn = isTls;
+  }
+
+  send(bytes: Uint8Array, start: number, end: number): SendResult {
+    const message = decodeMessage(bytes, start, end);
+    assert(message.kind === 'busy');
+    this.#queued.push(message.durationMs);
+    return 'sent';
+  }
+
+  push(isImmediate = false): void {
+    if (isImmediate) this.durations.push(...this.#queued.splice(0));
+  }
+
+  close(): void {}
+}
+
+interface World {
+  readonly notices: BusyNotices;
+  readonly link: FakeConnection;
+  readonly dedicated: readonly FakeConnection[];
+  readonly pass: (ms: number) => Promise<unknown>;
+}
+
+function world({ features = [BUSY_NOTICES], isTls = false } = {}): World {
+  const scheduler = new Scheduler();
+  const handlers = new PeerHandlers();
+  const link = new FakeConnection(features, isTls);
+  const dedicated: FakeConnection[] = [];
+  const notices = new BusyNotices({
+    clock: new SimClock(scheduler),
+    ring: { actor: 1, others: [2] },
+    stamps: { last: 0 },
+    busy: new BusyNodes(),
+    peers: {
+      handlers,
+      connectionsTo: () => [link],
+      connectBulk: () => dedicated[dedicated.push(new FakeConnection(features, isTls)) - 1],
+      hasFeature: (_, feature) => features.includes(feature),
+    },
+  });
+  handlers.emit('reached', 2);
+  handlers.round();
+  return { notices, link, dedicated, pass: (ms) => scheduler.runUntil(() => false, ms) };
+}
+
+test('the work of one turn adds up, and that of separate turns does not', async () => {
+  const { notices, link, dedicated, pass } = world();
+  notices.announce(300 * KIB);
+  await pass(1);
+  notices.announce(300 * KIB);
+  assert.deepEqual(link.durations, []);
+  notices.announce(300 * KIB);
+  assert.deepEqual(link.durations, [600]);
+  assert.deepEqual(dedicated, []);
+});
+
+test('a notice is repeated only when the work has doubled', () => {
+  const { notices, link } = world();
+  for (let count = 0; count < 200; count += 1) notices.announce(100 * KIB);
+  assert.deepEqual(link.durations, [600, 1200, 2400, 4800]);
+});
+
+test('a notice is withdrawn after its large message has been sent', async () => {
+  const { notices, link, pass } = world();
+  notices.announce(4000 * KIB);
+  link.queuedBytes = 4000 * KIB;
+  await pass(2000);
+  assert.deepEqual(link.durations, [4000]);
+  link.queuedBytes = 0;
+  await pass(250);
+  assert.deepEqual(link.durations, [4000, 0]);
+});
+
+test('a peer of an earlier release gets no notice and no further connection', () => {
+  const { notices, link, dedicated } = world({ features: [], isTls: true });
+  notices.announce(4000 * KIB);
+  assert.deepEqual([link.durations, dedicated], [[], []]);
+});
+
+test('over TLS, one notice for the longest time is also sent on a connection that carries nothing else', async () => {
+  const { notices, link, dedicated, pass } = world({ isTls: true });
+  notices.announce(600 * KIB);
+  notices.announce(20_000 * KIB);
+  await pass(1000);
+  assert.deepEqual(link.durations, [MAX_BUSY_MS, 0]);
+  assert.deepEqual(
+    dedicated.map(({ durations }) => durations),
+    [[MAX_BUSY_MS]],
+  );
+});

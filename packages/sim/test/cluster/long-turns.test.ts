@@ -1,0 +1,208 @@
+/** Long turns on a simulated ring: an announced one costs no election, and a node that dies in one is replaced. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { BUSY_NOTICES } from '@torc/base/ports/transport';
+import { MAX_BUSY_MS } from '@torc/cluster/failure/busy-nodes';
+import { ForwardedRunner } from '@torc/commands/routing/forwarded-runner';
+import { RecordStore } from '@torc/node/store/record-store';
+import { commandBytes } from '@torc/wire/resp/command-bytes';
+import type { Reply } from '@torc/wire/resp/reply';
+import { textOf } from '../../src/cluster/buckets.ts';
+import { underLoad } from '../recovery/ring.ts';
+import { nodesOf, Story } from './story.ts';
+
+const TURN_MS = 3500;
+const VALUE_BYTES = 1_000_000;
+
+/** A short transaction that writes 5 MB. Its last reply counts how often it has run. */
+const LARGE_WRITE = [
+  ['MULTI'],
+  ...[1, 2, 3, 4, 5].map((n) => ['SETRANGE', `{k}${n}`, String(VALUE_BYTES - 1), 'x']),
+  ['INCR', 'k'],
+  ['EXEC'],
+];
+const FIRST_RUN = [...Array<number>(5).fill(VALUE_BYTES), 1];
+
+const MSET = ['MSET', 'k', 'v', '{k}2', 'v'];
+
+interface Ring {
+  readonly story: Story;
+  /** The leader of the key `k`. */
+  readonly leader: string;
+  readonly followers: readonly [string, string];
+  /** The number of terms that have begun since the ring settled. */
+  readonly elections: () => number;
+  /** Sends commands to a node, and returns the last reply. */
+  readonly ask: (id: string, commands: readonly string[][]) => Promise<Reply | undefined>;
+}
+
+async function startRing(lacks: readonly string[] = []): Promise<Ring> {
+  const shape = { members: nodesOf('a', 3), copies: 3, partitionBits: 2, engine: { memtableBytes: 16 * 1024 * 1024 } };
+  const story = await Story.start({ seed: 'long turns', ...shape, lacks });
+  const { world } = story;
+  await world.pass(15_000);
+  const leader = story.leader('k') as string;
+  const terms = (): number => world.members.reduce((sum, { member }) => sum + (member?.leaders.counts.terms ?? 0), 0);
+  const settledTerms = terms();
+  return {
+    story,
+    leader,
+    followers: story.replicas('k').filter((id) => id !== leader) as [string, string],
+    elections: () => terms() - settledTerms,
+    ask: async (id, commands) => {
+      const connection = story.sim(id).connectRaw();
+      for (const command of commands) connection.send(commandBytes(command));
+      await story.until(() => connection.received.length === commands.length);
+      return connection.received.at(-1);
+    },
+  };
+}
+
+/** Calls `effect` when the leader begins to store the writes of `LARGE_WRITE` for the first time. */
+function whenApplying({ mock }: TestContext, effect: () => void): void {
+  const withRoom = Reflect.get(RecordStore.prototype, 'withRoom');
+  const mocked = mock.method(RecordStore.prototype, 'withRoom', function (this: RecordStore, work: () => void) {
+    mocked.mock.restore();
+    effect();
+    withRoom.call(this, work);
+  });
+}
+
+/** Blocks a follower when it handles a large append. */
+function slowDownFollower({ mock }: TestContext, story: Story, id: string): { readonly turns: number } {
+  const { handlers } = story.node(id).peers;
+  const deliver = handlers.deliver.bind(handlers);
+  const blocked = { turns: 0 };
+  mock.method(handlers, 'deliver', (...[from, message]: Parameters<typeof deliver>) => {
+    if (message.kind === 'lead' && message.body.length > VALUE_BYTES && blocked.turns === 0) {
+      blocked.turns += 1;
+      story.sim(id).clock.block(TURN_MS);
+    }
+    return deliver(from, message);
+  });
+  return blocked;
+}
+
+test('a leader that announces a long turn keeps its partitions, and no command fails or runs twice', async (t) => {
+  const { story, leader, followers, elections, ask } = await startRing();
+  const longestMs = await underLoad(story, followers, async () => {
+    whenApplying(t, () => story.sim(leader).clock.block(TURN_MS));
+    assert.deepEqual(await ask(followers[0], LARGE_WRITE), FIRST_RUN);
+    await story.world.pass(500);
+  });
+  assert.ok(longestMs >= TURN_MS - 100, `other commands waited for only ${longestMs} ms`);
+  assert.equal(elections(), 0);
+});
+
+test('the same turn costs an election in a ring whose nodes do not accept notices', async (t) => {
+  const { story, leader, followers, elections, ask } = await startRing([BUSY_NOTICES]);
+  whenApplying(t, () => story.sim(leader).clock.block(TURN_MS));
+  await ask(followers[0], LARGE_WRITE);
+  assert.ok(elections() > 0);
+});
+
+test('a follower that gets no notices cannot depose a busy leader', async (t) => {
+  const { story, leader, followers, elections, ask } = await startRing();
+  t.mock.method(story.node(followers[0]).peers.busy, 'note', () => {});
+  whenApplying(t, () => story.sim(leader).clock.block(TURN_MS));
+  await ask(followers[0], LARGE_WRITE);
+  await story.world.pass(TURN_MS);
+  assert.equal(elections(), 0);
+});
+
+test('a leader does not step down while both followers apply its large write', async (t) => {
+  const { story, leader, followers, elections, ask } = await startRing();
+  const blocked = followers.map((id) => slowDownFollower(t, story, id));
+  await underLoad(story, [leader], async () => {
+    assert.deepEqual(await ask(leader, LARGE_WRITE), FIRST_RUN);
+    await story.world.pass(500);
+  });
+  assert.deepEqual(blocked, [{ turns: 1 }, { turns: 1 }]);
+  assert.equal(elections(), 0);
+});
+
+test('a node that falls silent after its notice is replaced in bounded time', async () => {
+  const { story, leader, followers, ask } = await startRing();
+  story.node(leader).node.announceBusy(Number.POSITIVE_INFINITY);
+  await story.world.pass(50);
+  story.cutOff(leader);
+  const beganMs = story.world.scheduler.nowMs();
+  assert.equal(await ask(followers[0], [['INCR', 'k']]), 1);
+  const tookMs = story.world.scheduler.nowMs() - beganMs;
+  assert.ok(tookMs > MAX_BUSY_MS - 100 && tookMs < MAX_BUSY_MS + 1000, `${tookMs} ms`);
+});
+
+for (const [title, fail] of [
+  ['whose process is killed after its notice', ({ story, leader }: Ring) => story.sim(leader).crash('process')],
+  [
+    'that falls silent after it has withdrawn its notice',
+    async ({ story, leader }: Ring) => {
+      await story.world.pass(500);
+      story.cutOff(leader);
+    },
+  ],
+] as const) {
+  test(`a node ${title} is replaced as fast as usual`, async () => {
+    const ring = await startRing();
+    const { story, leader, followers, ask } = ring;
+    story.node(leader).node.announceBusy(Number.POSITIVE_INFINITY);
+    await story.world.pass(50);
+    await fail(ring);
+    const beganMs = story.world.scheduler.nowMs();
+    assert.equal(await ask(followers[0], [['INCR', 'k']]), 1);
+    assert.ok(story.world.scheduler.nowMs() - beganMs < 1000);
+  });
+}
+
+test('a leader that is always busy still steps down without a majority', async () => {
+  const { story, leader } = await startRing();
+  const { node } = story.node(leader);
+  story.cutOff(leader);
+  void story.writing(leader, 'k', 'v', 'strict');
+  await story.until(() => {
+    node.announceBusy(Number.POSITIVE_INFINITY);
+    return story.leader('k') !== leader;
+  }, MAX_BUSY_MS + 2000);
+});
+
+/** Makes every MSET hold keys for `ms` before it runs, as a very large one does. Returns how often that work began. */
+function runLong({ mock }: TestContext, { story, leader }: Ring, ms: number): { readonly starts: number } {
+  const run = Reflect.get(ForwardedRunner.prototype, 'run');
+  const { holds } = story.node(leader).node;
+  const finished = new WeakSet<Uint8Array>();
+  const counts = { starts: 0 };
+  mock.method(ForwardedRunner.prototype, 'run', function (this: ForwardedRunner, ...args: Parameters<typeof run>) {
+    const [body] = args;
+    if (finished.has(body) || !textOf(body).includes('MSET')) return run.apply(this, args);
+    counts.starts += 1;
+    const hold = holds.open({ partition: args[1], covers: () => false });
+    return story.world.sleep(ms).then(() => {
+      finished.add(body);
+      hold.close('released');
+    });
+  });
+  return counts;
+}
+
+for (const level of ['quorum', 'strict']) {
+  test(`a blind write at ${level} that runs for longer than its time limit is done once, by the leader`, async (t) => {
+    const ring = await startRing();
+    const counts = runLong(t, ring, 4000);
+    assert.equal(await ring.ask(ring.followers[0], [['TORC.LEVEL', 'WRITE', level], MSET]), 'OK');
+    assert.deepEqual(counts, { starts: 1 });
+    assert.deepEqual(ring.story.held(ring.leader, 'k'), ['v']);
+    assert.equal(ring.story.node(ring.followers[0]).router.sloppyCommands, 0);
+    assert.equal(ring.elections(), 0);
+  });
+}
+
+test('a long command that is sent again after a lost connection continues its first run', async (t) => {
+  const ring = await startRing();
+  const { story, leader, followers } = ring;
+  const counts = runLong(t, ring, 2000);
+  const [link] = story.node(followers[0]).peers.connectionsTo(story.sim(leader).actor);
+  assert(link !== undefined);
+  story.sim(followers[0]).clock.setTimer(300, () => link.close());
+  assert.equal(await ring.ask(followers[0], [['TORC.LEVEL', 'WRITE', 'strict'], MSET]), 'OK');
+  assert.deepEqual(counts, { starts: 1 });
+});
