@@ -99,8 +99,8 @@ export class Call<Server extends CommandServer = CommandServer> {
   localScriptAt: number | undefined;
   /** The context in which a script's commands run. It is kept for the next script. */
   scriptCall: Call | undefined;
-  /** Whether another command, such as EXEC, runs this one. */
-  isNested = false;
+  /** Whether the command may be abandoned with a `Restart`, along with its transaction or script. */
+  mayRunLong = true;
   /** Present while a command is started in slices. It receives the command's generator (`slicing/sliced.ts`). */
   deferSteps: ((steps: Generator<void, void, void>) => void) | undefined;
   /** Present inside a transaction that has scripts. */
@@ -144,7 +144,7 @@ export class Call<Server extends CommandServer = CommandServer> {
   /** Creates the context for a nested command, such as a queued command that EXEC runs. */
   nested(args: CommandArgs, db: number): Call<Server> {
     const call = new Call(this.server, this.session, args);
-    call.isNested = true;
+    call.mayRunLong = false;
     call.keyspace = this.keyspace;
     call.db = db;
     call.replyBegin = this.reply.end;

@@ -6,6 +6,7 @@
 import type { ByteRange } from '@torc/base/byte-range';
 import type { CollectionType } from '@torc/base/record/value-type';
 import type { RingApi } from '@torc/node/admin/ring-api';
+import type { Hold, HoldScope } from '@torc/node/store/hold';
 import type { EngineKey } from '@torc/storage/key';
 import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
 import type { CommandArgs, Words } from './args.ts';
@@ -136,10 +137,34 @@ export interface Prepared {
   /** How often a page of a collection has been loaded for this command. */
   readonly pageLoads?: number;
   /**
-   * The result of `runLong`, which is called instead of `run`. It returns false, and changes nothing, if the command
+   * The result of a long run, which is called instead of `run`. It returns false, and changes nothing, if the command
    * must be executed from the start.
    */
   readonly finish?: (call: Call) => boolean;
+}
+
+/** What a command does in a long run. It must have copied whatever it needs from the abandoned call. */
+export interface LongWork {
+  /** Present if the work runs scripts. The hold is then exclusive. */
+  readonly scope?: HoldScope | undefined;
+  run(run: LongRunContext): Promise<void>;
+  /** Called with the final execution of the command, and with the database that is then selected. */
+  onApplied?(call: Call, db: number): void;
+}
+
+/** What a long run (`slicing/long-run.ts`) offers to its work. */
+export interface LongRunContext {
+  /** The context of the run's commands. It has its own session, which collects the reply and the messages. */
+  readonly call: Call;
+  readonly hold: Hold;
+  /** Runs the only command of the run, whose arguments are in `call`. If it throws, the run fails. */
+  command(command: Command): Promise<void>;
+  /** Runs a command of a transaction or script. If it fails, only its own writes are dropped, and it gets an error. */
+  nested(call: Call, command: Command): Promise<void>;
+  /** Runs a generator to its end. */
+  steps(steps: Generator<void, void, void>): Promise<void>;
+  /** Ends the run unless its hold is valid. Call it after each wait. */
+  requireHold(): void;
 }
 
 /** The fields of a call that remain valid after its connection has moved on to other commands. */
@@ -210,8 +235,8 @@ export interface CommandCode<Server extends CommandServer> {
    */
   readonly begin?: ((call: Call<Server>) => Promise<unknown> | undefined) | undefined;
   readonly mayQueue?: ((call: Call<Server>) => boolean) | undefined;
-  /** Runs the command again over many event-loop turns, after `run` has thrown `RUNS_LONG`. */
-  readonly runLong?: ((call: Call<Server>) => Promise<Prepared>) | undefined;
+  /** Returns what to do after `run` has thrown `RUNS_LONG`. Default: call `run` again, and run its steps in slices. */
+  readonly longWork?: ((call: Call<Server>) => LongWork) | undefined;
   /** Makes the client wait if `run` finds nothing. */
   readonly blocking?: Blocking | undefined;
   /** A cleanup hook. It is called when the command has thrown an exception that was converted to an error reply. */

@@ -10,36 +10,22 @@
  *    runs again. The second attempt uses blocking reads for any data that is still not in memory. Pages of
  *    collections are found one level at a time, so a command may load up to eight before it blocks.
  * 4. The messages and keyspace events of a command share the fate of its writes (`pubsub/outbox.ts`).
- * 5. A script that runs long is also abandoned, and runs again in a worker (`scripting/long-run.ts`). Commands for its
- *    keys wait meanwhile. So is a command on a large collection (`slicing/long-command.ts`).
+ * 5. A command, transaction or script that runs long is also abandoned, and runs again in slices
+ *    (`slicing/long-run.ts`). Conflicting commands wait meanwhile.
  */
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { Call } from './call.ts';
 import type { Command, Prepared } from './command.ts';
 import { CommandAborted, EXEC_ABORT, failureText } from './errors.ts';
-import { blockingCommand, blockingHold, BUSY, KEY_IS_HELD } from './held-keys.ts';
-import { waitForWrite } from './key-access.ts';
-import { requireDeliverable } from './routing/forwarded-reply.ts';
-import { noteMultiSlotUse } from './routing/multi-slot-use.ts';
-import { RUNS_LONG } from './scripting/script-time.ts';
-import { runInSlices } from './slicing/long-command.ts';
-import { NEEDS_SLICES } from './slicing/sliced.ts';
-import { commandKeys, hasSeveralKeys } from './table/keys.ts';
-
-/**
- * The minimum number of keys for which a multi-key command prefetches its keys. Such a prefetch evicts the keys that
- * were already prefetched for the following pipelined commands. With fewer keys, that loss outweighs the gain.
- */
-const MIN_FORESEEN_KEYS = 4;
+import { blockingHold, BUSY } from './held-keys.ts';
+import { loadKeys } from './load-keys.ts';
+import { KEY_IS_HELD, MUST_FORWARD, RETRY, RETRY_LONG, RUNS_LONG, TURN_IS_OVER } from './restart.ts';
+import { fail, runCommand } from './run-command.ts';
+import { startLongRun } from './slicing/start-long-run.ts';
+import { commandKeys, leadingKeys } from './table/keys.ts';
 
 const MAX_PAGE_LOADS = 8;
-
-/** Says that the command has only waited, and must be executed from the start. */
-export const RETRY: Prepared = {};
-
-/** Says that a script or command on the fast path runs long. It has changed nothing, and must be forwarded instead. */
-export const MUST_FORWARD: Prepared = {};
 
 /**
  * Runs a command, and returns `undefined` once the reply is written. If the command first needs asynchronous work such
@@ -54,8 +40,8 @@ export function execute(
   keysAhead?: () => readonly EngineKey[],
 ): Promise<Prepared> | undefined {
   if (prepared !== undefined && prepared !== RETRY) return runPrepared(call, command, prepared);
-  if (call.node.holds.any || command.runLong !== undefined) {
-    const wait = waitForScripts(call, command);
+  if (call.node.holds.any) {
+    const wait = waitForHolds(call, command, RETRY);
     if (wait !== undefined) return wait;
   }
   if (call.node.collectionGate.keeper !== undefined) {
@@ -65,34 +51,13 @@ export function execute(
   const work = command.begin?.(call);
   if (work !== undefined) return work.then(begun, beginFailed);
   try {
-    run(call, command);
+    runCommand(call, command);
     if (call.session.outbox.size > 0) sendEvents(call);
     return undefined;
   } catch (error) {
     if (error instanceof NeedsDisk) return loadFor(call, command, 0, keysAhead);
-    return continueLong(call, command, error);
+    return restart(call, command, error);
   }
-}
-
-/** Runs a nested command whose keys are already loaded. If it fails, only its own writes are discarded. */
-export function executeNested(call: Call, command: Command): void {
-  const { stats } = call.server;
-  stats.mark();
-  run(call, command);
-  stats.ran(command, call);
-}
-
-/** Like `executeNested`, but without statistics. It may throw `NeedsDisk`. */
-export function executeUntimed(call: Call, command: Command): void {
-  run(call, command);
-}
-
-export function loadKeys(
-  { node }: Call,
-  keys: readonly EngineKey[],
-  keysAhead?: () => readonly EngineKey[],
-): Promise<Prepared> {
-  return node.load(keys, keysAhead).then(loaded, loadFailed);
 }
 
 /** Loads the keys of a command that has needed a disk read, and the page that it was looking for, if any. */
@@ -103,24 +68,18 @@ function loadFor(
   keysAhead?: () => readonly EngineKey[],
 ): Promise<Prepared> {
   const page = call.node.takeMissedPage();
-  const keys = commandKeys(command, call);
+  // A transaction with many keys gets here only if it cannot run in slices.
+  const keys = command.runsQueue === true ? commandKeys(command, call) : leadingKeys(command, call);
   const loading = loadKeys(call, page === undefined ? keys : [...keys, page], keysAhead);
   const mayLoadAgain = command.opensCollections === true && pageLoads < MAX_PAGE_LOADS;
   return mayLoadAgain ? loading.then(() => ({ pageLoads: pageLoads + 1 })) : loading;
 }
 
-/**
- * Returns a promise if a long script or command holds the command's keys, or if scripts have used up this event-loop
- * turn.
- */
-function waitForScripts(call: Call, command: Command): Promise<Prepared> | undefined {
+/** Returns a promise if a long run holds the command's keys. After the wait, it resolves to `next`. */
+function waitForHolds(call: Call, command: Command, next: Prepared): Promise<Prepared> | undefined {
   const hold = call.node.holds.any ? blockingHold(call, command) : undefined;
   if (hold?.isBusy === true) return Promise.resolve({ failure: new CommandAborted(BUSY) });
-  const wait =
-    hold?.waited ??
-    blockingCommand(call, command)?.ended ??
-    (command.runLong === undefined ? undefined : call.server.scripts.time.nextTurn);
-  return wait?.then(() => RETRY);
+  return hold?.waited.then(() => next);
 }
 
 /** Returns a promise if the command may create a collection, and the ring is about to allow that. */
@@ -131,28 +90,20 @@ function waitForCollections({ node, session }: Call, command: Command): Promise<
   return (queued ?? [command]).some(mayCreate) ? node.collectionGate.keeper?.wait()?.then(() => RETRY) : undefined;
 }
 
-function continueLong(call: Call, command: Command, error: unknown): Promise<Prepared> {
-  const { runLong } = command;
-  if (error === KEY_IS_HELD) return Promise.race(call.node.holds.commands.map(({ ended }) => ended)).then(() => RETRY);
-  if (error === NEEDS_SLICES) {
-    return call.ringHost === undefined || call.isForwarded ? runInSlices(call, command) : Promise.resolve(MUST_FORWARD);
+/** Continues a command that has thrown a `Restart`. Other exceptions are rethrown. */
+function restart(call: Call, command: Command, error: unknown): Promise<Prepared> {
+  const { holds, workBudget } = call.node;
+  if (error === KEY_IS_HELD) {
+    return Promise.race(holds.all.filter(({ isAwaited }) => isAwaited).map(({ waited }) => waited)).then(() => RETRY);
   }
-  if (error !== RUNS_LONG || runLong === undefined) throw error;
-  return call.localScriptAt === undefined ? runLong(call) : Promise.resolve(MUST_FORWARD);
+  if (error === TURN_IS_OVER) return workBudget.nextTurn().then(() => RETRY);
+  if (error !== RUNS_LONG) throw error;
+  return runLong(call, command, false);
 }
 
-function run(call: Call, command: Command): void {
-  const savepoint = call.session.outbox.size;
-  try {
-    if (command.writes) call.keyspace.prepare();
-    if (!command.isSimple) noteMultiSlotUse(call, command);
-    if (command.opensCollections === true) runOnCollections(call, command);
-    else if (command.isSimple || command.runsQueue === true || !hasSeveralKeys(command, call.args)) command.run(call);
-    else runOnSeveralKeys(call, command);
-  } catch (error) {
-    call.session.outbox.truncate(savepoint);
-    fail(call, command, error);
-  }
+function runLong(call: Call, command: Command, hasWaited: boolean): Promise<Prepared> {
+  if (call.ringHost !== undefined && !call.isForwarded) return Promise.resolve(MUST_FORWARD);
+  return startLongRun(call, command, hasWaited);
 }
 
 function sendEvents({ node, session, waitBatch }: Call): void {
@@ -160,61 +111,20 @@ function sendEvents({ node, session, waitBatch }: Call): void {
   session.outbox.sendEvents(node.broker, waitBatch);
 }
 
-/** A command that only removes elements is admitted on a full disk, like DEL. */
-function runOnCollections(call: Call, command: Command): void {
-  if (command.needsRoom) call.node.engine.admit(false);
-  runOnSeveralKeys(call, command);
-}
-
-/**
- * Runs a multi-key command. It is a separate function because it creates a closure, which would make V8 allocate on
- * every call of the enclosing function.
- */
-function runOnSeveralKeys(call: Call, command: Command): void {
-  const { stats } = call.server;
-  const { keyspaceHits, keyspaceMisses } = stats;
-  const isForeseen = foreseeKeys(call, command);
-  try {
-    if (!command.writes) command.run(call);
-    else if (call.keyspace.atomically(() => runWrite(call, command))) waitForWrite(call);
-  } catch (error) {
-    stats.keyspaceHits = keyspaceHits;
-    stats.keyspaceMisses = keyspaceMisses;
-    throw error;
-  } finally {
-    if (isForeseen) call.keyspace.forget();
-  }
-}
-
-function runWrite(call: Call, command: Command): void {
-  command.run(call);
-  if (command.opensCollections === true) requireDeliverable(call);
-}
-
-/**
- * Prefetches the keys of a multi-key command, so that their cache misses are served in parallel. Returns whether it
- * did; if so, the caller must call `Keyspace.forget` after the command.
- */
-function foreseeKeys({ args, db, keyspace }: Call, { keys }: Command): boolean {
-  const { 0: first, 1: last, 2: step } = keys;
-  if (last >= 0 || args.count + last - first < (MIN_FORESEEN_KEYS - 1) * step) return false;
-  keyspace.foresee(db, args, first, args.count + last, step);
-  return true;
-}
-
 function runPrepared(call: Call, command: Command, prepared: Prepared): Promise<Prepared> | undefined {
   const { result, failure, finish, pageLoads } = prepared;
   if (failure !== undefined) return failUnstarted(call, command, failure);
   if (finish !== undefined) return finishLong(call, command, finish);
-  const wait = command.begin === undefined ? waitForScripts(call, command) : undefined;
+  if (prepared === RETRY_LONG) return waitForHolds(call, command, RETRY_LONG) ?? runLong(call, command, true);
+  const wait = command.begin === undefined ? waitForHolds(call, command, RETRY) : undefined;
   if (wait !== undefined) return wait;
   call.result = result;
   try {
-    if (pageLoads === undefined) call.node.withLoaded(() => run(call, command));
-    else run(call, command);
+    if (pageLoads === undefined) call.node.withLoaded(() => runCommand(call, command));
+    else runCommand(call, command);
   } catch (error) {
     if (error instanceof NeedsDisk && pageLoads !== undefined) return loadFor(call, command, pageLoads);
-    return continueLong(call, command, error);
+    return restart(call, command, error);
   } finally {
     call.result = undefined;
   }
@@ -241,38 +151,11 @@ function failUnstarted(call: Call, command: Command, error: unknown): undefined 
   fail(call, command, text === undefined ? error : new CommandAborted(EXEC_ABORT + text));
 }
 
-/** Discards a partial reply, and answers with the error. `NeedsDisk` and bugs are rethrown. */
-function fail(call: Call, command: Command, error: unknown): void {
-  call.reply.truncate(call.replyBegin);
-  const text = failureText(error);
-  if (text === undefined) throw error;
-  call.reply.error(text);
-  call.failure = error;
-  command.failed?.(call);
-}
-
 function begun(result: unknown): Prepared {
   return { result };
 }
 
 function beginFailed(error: unknown): Prepared {
-  return { failure: expected(error) };
-}
-
-function loaded(): Prepared {
-  return {};
-}
-
-/**
- * Ignores an expected error that occurred while loading a command's keys from disk. The command is then run again, and
- * gets the same error when it reads the affected key.
- */
-function loadFailed(error: unknown): Prepared {
-  expected(error);
-  return {};
-}
-
-function expected(error: unknown): Error {
   if (failureText(error) === undefined) throw error;
-  return error as Error;
+  return { failure: error as Error };
 }

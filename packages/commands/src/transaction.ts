@@ -46,10 +46,18 @@ export class Transaction<Command> {
    * against it.
    */
   db: number | undefined;
+  /** How many queued commands the statistics have counted, so that a restart does not count them again. */
+  countedCommands = 0;
   readonly queue: Queued<Command>[] = [];
   readonly #watched: WatchedKey[] = [];
   readonly #names = new Set<string>();
   #bytes = 0;
+  #argumentCount = 0;
+
+  /** The number of queued arguments and watched keys. */
+  get size(): number {
+    return this.#argumentCount + this.#watched.length;
+  }
 
   /** The approximate memory that the transaction holds. */
   get keptBytes(): number {
@@ -65,6 +73,7 @@ export class Transaction<Command> {
     const copy = copyArgs(args);
     this.#bytes += copy.bytes.length + copy.count * 8 + QUEUED_OVERHEAD_BYTES;
     if (this.#bytes > MAX_QUEUED_BYTES || this.queue.length >= MAX_QUEUED_COMMANDS) return false;
+    this.#argumentCount += copy.count;
     this.queue.push({ command, args: copy, db });
     return true;
   }

@@ -40,6 +40,7 @@ import { sleep } from './time/sleep.ts';
 import { RecordStore, type RecordStoreParts } from './store/record-store.ts';
 import { plantedWriteSetBug } from './store/write-set-bugs.ts';
 import { StampSource, type CeilingStore } from './time/stamp-source.ts';
+import { WorkBudget } from './time/work-budget.ts';
 import { type ClusterFiles, openClusterFiles } from './membership/cluster-files.ts';
 import { joinRing, type Member, type Membership } from './member.ts';
 
@@ -150,9 +151,7 @@ export async function composeParts(
   options: NodeOptions,
   role: Role,
 ): Promise<NodeParts> {
-  for (const { name, db } of options.buckets) {
-    assert(Number.isInteger(db) && db >= 0 && db < FIRST_PAGE_BUCKET, `bucket ${name}: number must be 0 to 16383`);
-  }
+  checkBuckets(options);
   const keepFloor = ports.probe.planted('lineage-floor-not-raised');
   const pacer = new Pacer(ports.clock, ports.probe);
   const broker = new Broker(ports.probe, options.eventClasses);
@@ -199,10 +198,17 @@ export async function composeParts(
     ...parts,
     ...blockingParts(parts, actor),
     keyspace: new Keyspace(recordStore),
+    workBudget: new WorkBudget(ports.clock),
     identity: { actor, boot },
     limits,
     buckets,
   };
+}
+
+function checkBuckets({ buckets }: NodeOptions): void {
+  for (const { name, db } of buckets) {
+    assert(Number.isInteger(db) && db >= 0 && db < FIRST_PAGE_BUCKET, `bucket ${name}: number must be 0 to 16383`);
+  }
 }
 
 function blockingParts(

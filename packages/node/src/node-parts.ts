@@ -12,6 +12,7 @@ import type { Pacer } from './pacing/pacer.ts';
 import type { Broker } from './pubsub/broker.ts';
 import type { Expirer } from './store/expirer.ts';
 import type { KeyHolds } from './store/key-holds.ts';
+import type { WorkBudget } from './time/work-budget.ts';
 import type { Keyspace } from './store/keyspace.ts';
 import type { RecordStore } from './store/record-store.ts';
 import type { ExpiryClock } from './time/expiry-clock.ts';
@@ -54,6 +55,7 @@ export interface NodeParts {
   readonly stamps: StampSource;
   readonly keyspace: Keyspace;
   readonly holds: KeyHolds;
+  readonly workBudget: WorkBudget;
   readonly waiters: Waiters;
   readonly waits: Waits;
   readonly identity: NodeIdentity;

@@ -46,6 +46,11 @@ export class SimClock implements Clock {
     return Math.floor(this.#wallStartMs + this.monotonicMs() * this.#wallRate + this.#wallOffsetMs);
   }
 
+  /** Simulated code takes no time, and a blocked node is waiting. */
+  cpuMs(): number {
+    return 0;
+  }
+
   lagMs(): number {
     return this.#lagMs;
   }

@@ -4,6 +4,7 @@
  * Contract:
  * - `monotonicMs` never goes backwards and has sub-millisecond resolution. Its origin is arbitrary.
  * - `wallMs` is the machine's wall clock in ms since 1970. Callers must tolerate jumps in either direction.
+ * - `cpuMs` is the CPU time that this thread has used. Its origin is arbitrary, and reading it costs a system call.
  * - `lagMs` is how late the event loop ran its most recent timers: 0 when idle, large after a long synchronous step.
  * - `setTimer` accepts any finite delay >= 0, even above 2^31 ms. It calls back once, and never early.
  * - `onTurnEnd` calls back once, after the events of the current event-loop turn have been handled and before the loop
@@ -13,6 +14,7 @@
 export interface Clock {
   monotonicMs(): number;
   wallMs(): number;
+  cpuMs(): number;
   lagMs(): number;
   setTimer(delayMs: number, callback: () => void): Timer;
   onTurnEnd(callback: () => void): void;

@@ -5,12 +5,12 @@
 import { slotOf } from '@torc/base/position';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { commandKeys, hasSeveralKeys, type QueuedCall, queuedCalls } from '../table/keys.ts';
+import { hasSeveralKeys, leadingKeys, MAX_LEADING_KEYS, type QueuedCall, queuedCalls } from '../table/keys.ts';
 
 export function noteMultiSlotUse(call: Call, command: Command): void {
   const { multiSlotDatabases } = call.node;
   if (call.ringHost !== undefined || multiSlotDatabases.has(call.db) || !needsOneSlot(call, command)) return;
-  const slots = commandKeys(command, call).map(({ position }) => slotOf(position));
+  const slots = leadingKeys(command, call).map(({ position }) => slotOf(position));
   if (slots.some((slot) => slot !== slots[0])) multiSlotDatabases.add(call.db);
 }
 
@@ -20,9 +20,9 @@ function needsOneSlot(call: Call, command: Command): boolean {
   if (command.blocking?.forKey !== undefined) return false;
   if (command.runsQueue !== true) return command.acrossSlots === undefined && hasSeveralKeys(command, call.args);
   if ((call.session.transaction?.watched.length ?? 0) > 0) return true;
-  return queuedCalls(call).some((one) => hasKeys(one) && !one.command.isSeparable(one.call.args));
+  return queuedCalls(call, MAX_LEADING_KEYS).some((one) => hasKeys(one) && !one.command.isSeparable(one.call.args));
 }
 
 function hasKeys({ call, command }: QueuedCall): boolean {
-  return commandKeys(command, call).length > 0;
+  return leadingKeys(command, call, 1).length > 0;
 }

@@ -5,7 +5,8 @@ import type { Row } from '../table/row.ts';
 import { forwardScript } from './forward-script.ts';
 import { runInline } from './inline-run.ts';
 import type { ScriptCommand } from './invocation.ts';
-import { runLong } from './long-run.ts';
+import { holdScopeOf } from './script-scope.ts';
+import { runInWorker } from './worker-run.ts';
 
 const SYNTAX = { source: 'script', sha: 'sha1', function: 'function' } as const;
 
@@ -34,12 +35,15 @@ function scriptRow(name: string, since: string, script: keyof typeof SYNTAX, sum
     comesAfterAll: (args) => int64At(args, 2) === 0,
     forward: forwardScript,
     run: (call) => runInline(call, command),
-    runLong(outer) {
+    longWork(outer) {
       const args = copyArgs(outer.args);
-      return runLong(outer, (run) => {
-        run.call.args = args;
-        return run.script(command);
-      });
+      return {
+        scope: holdScopeOf(outer),
+        run(run) {
+          run.call.args = args;
+          return runInWorker(run, command);
+        },
+      };
     },
   };
 }

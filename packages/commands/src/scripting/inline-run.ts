@@ -4,17 +4,18 @@
  */
 import { LimitError } from '@torc/lua/runtime/errors';
 import type { Call } from '../call.ts';
+import { RUNS_LONG } from '../restart.ts';
+import { runCommand } from '../run-command.ts';
+import { spend, YIELD_UNITS } from '../slicing/sliced.ts';
 import { invocationOf, type ResolvedScript, resolveScript, type ScriptCommand } from './invocation.ts';
 import type { CommandRequest, ScriptHost } from './lua/bridge.ts';
 import { overLimit, ScriptCommands } from './script-commands.ts';
-import { MAX_INLINE_STEPS, RUNS_LONG, type ScriptTime } from './script-time.ts';
 
 /**
- * The clock is not checked during a script's first commands and steps. A short script therefore never moves to a worker
- * merely because the process was paused.
+ * A script on the main thread also ends after this many steps. This is the only limit for a script that cannot move to
+ * a worker, so that a busy machine never makes it fail.
  */
-const UNTIMED_COMMANDS = 8;
-const UNTIMED_STEPS = 10_000;
+const MAX_INLINE_STEPS = 2_000_000;
 
 const CANNOT_MOVE = `a transaction with commands that cannot be repeated may run at most ${MAX_INLINE_STEPS} steps of scripts`;
 
@@ -22,8 +23,9 @@ export function runInline(call: Call, command: ScriptCommand): void {
   const { interpreter } = call.server.scripts;
   const allowance = new Allowance(call);
   const workBefore = interpreter.work;
+  call.node.workBudget.begin();
   try {
-    allowance.check(0, false);
+    allowance.checkSteps(0);
     runResolved(call, resolveScript(call, command), allowance);
   } catch (error) {
     if (!(error instanceof LimitError)) throw error;
@@ -32,7 +34,8 @@ export function runInline(call: Call, command: ScriptCommand): void {
       ? RUNS_LONG
       : overLimit(error.message);
   } finally {
-    allowance.charge(interpreter.work - workBefore);
+    call.node.workBudget.end();
+    if (call.transactionScripts !== undefined) call.transactionScripts.steps += interpreter.work - workBefore;
   }
 }
 
@@ -40,6 +43,7 @@ function runResolved(call: Call, script: ResolvedScript, allowance: Allowance): 
   const { node, reply, server } = call;
   if (allowance.mayMove && node.probe.cruel('script-runs-long')) throw RUNS_LONG;
   const commands = new ScriptCommands(call, script.isReadOnly);
+  commands.call.mayRunLong = allowance.mayMove;
   const host = new InlineHost(commands, allowance);
   try {
     node.withFrozenClock(() => server.scripts.interpreter.run(invocationOf(call, script), host, commands.reply));
@@ -51,42 +55,30 @@ function runResolved(call: Call, script: ResolvedScript, allowance: Allowance): 
   }
 }
 
-/** The time and the steps that one script may use on the main thread. */
+/** The work that one script may do on the main thread. Its methods throw if the script must not go on here. */
 class Allowance {
   /** Whether the script can continue in a worker. */
   readonly mayMove: boolean;
-  readonly #transaction: Call['transactionScripts'];
-  readonly #time: ScriptTime;
-  readonly #beganMs: number;
-  #isTimed = false;
+  readonly #call: Call;
 
-  constructor({ server, transactionScripts }: Call) {
-    this.mayMove = transactionScripts?.isRepeatable !== false && server.scripts.workers !== undefined;
-    this.#transaction = transactionScripts;
-    this.#time = server.scripts.time;
-    this.#beganMs = server.clock.monotonicMs();
+  constructor(call: Call) {
+    this.mayMove = call.mayRunLong && call.server.scripts.workers !== undefined;
+    this.#call = call;
   }
 
-  /** Throws if the script must not go on here. */
-  check(steps: number, readsClock: boolean): void {
-    const total = steps + (this.#transaction?.steps ?? 0);
+  checkSteps(steps: number): void {
+    const total = steps + (this.#call.transactionScripts?.steps ?? 0);
     if (total > MAX_INLINE_STEPS) throw this.mayMove ? RUNS_LONG : overLimit(CANNOT_MOVE);
-    if (!readsClock && total < UNTIMED_STEPS) return;
-    this.#isTimed = true;
-    if (this.mayMove && this.#time.isOver(this.#beganMs)) throw RUNS_LONG;
   }
 
-  /** Call when the script has ended, or has been abandoned. */
-  charge(steps: number): void {
-    if (this.#transaction !== undefined) this.#transaction.steps += steps;
-    if (this.#isTimed || steps >= UNTIMED_STEPS) this.#time.spentSince(this.#beganMs);
+  spend(units: number): void {
+    if (this.mayMove) spend(this.#call, units);
   }
 }
 
 class InlineHost implements ScriptHost {
   readonly #commands: ScriptCommands;
   readonly #allowance: Allowance;
-  #commandCount = 0;
 
   constructor(commands: ScriptCommands, allowance: Allowance) {
     this.#commands = commands;
@@ -94,13 +86,18 @@ class InlineHost implements ScriptHost {
   }
 
   serve(request: CommandRequest): Uint8Array {
-    this.#commandCount += 1;
-    if (this.#commandCount > UNTIMED_COMMANDS) this.checkpoint(0);
-    this.#commands.serve(request);
-    return this.#commands.reply.bytes;
+    const commands = this.#commands;
+    this.#allowance.spend(1);
+    const command = commands.begin(request);
+    if (command !== undefined) {
+      runCommand(commands.call, command);
+      commands.end(command);
+    }
+    return commands.reply.bytes;
   }
 
   checkpoint(steps: number): void {
-    this.#allowance.check(steps, true);
+    this.#allowance.checkSteps(steps);
+    this.#allowance.spend(YIELD_UNITS);
   }
 }

@@ -7,7 +7,6 @@
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import { MAX_CHANGE_BYTES, TooManyChanges } from '@torc/node/store/running-command';
-import type { EngineKey } from '@torc/storage/key';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { loggedDenial } from '../acl/access-check.ts';
 import { CommandNeeds } from '../acl/command-needs.ts';
@@ -16,10 +15,9 @@ import { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { arityFits, subcommandOf } from '../dispatch.ts';
 import { CommandAborted, failureText, needsUpgrade } from '../errors.ts';
-import { executeUntimed } from '../execute.ts';
-import { blockingCommand, KEY_IS_HELD } from '../held-keys.ts';
+import { blockingCommand } from '../held-keys.ts';
+import { KEY_IS_HELD } from '../restart.ts';
 import { Session } from '../session.ts';
-import { commandKeys } from '../table/keys.ts';
 import type { CommandRequest } from './lua/bridge.ts';
 import { ScriptArgs } from './script-args.ts';
 import { type ScriptScope, scopeOf } from './script-scope.ts';
@@ -40,17 +38,18 @@ export function overLimit(problem: string): CommandAborted {
 
 /** Whether a command is synchronous, and changes nothing but keys. A transaction of such commands can be repeated. */
 export function isRepeatable(call: Call, command: Command): boolean {
-  return command.script !== undefined || (command.runsInScripts && !needsAllKeys(call, command, true));
+  if (command.script !== undefined || command.blocking !== undefined) return true;
+  return command.runsInScripts && !needsAllKeys(call, command, true);
 }
 
 export class ScriptCommands {
+  /** The context in which the commands run. */
+  readonly call: Call;
   /** Holds the reply of the last command. */
   readonly reply: ReplyBuffer;
   readonly #outer: Call;
-  readonly #call: Call;
   readonly #scope: ScriptScope | undefined;
   readonly #isReadOnly: boolean;
-  #command: Command | undefined;
 
   /** `outer` is the call of the script itself. */
   constructor(outer: Call, isReadOnly: boolean) {
@@ -61,14 +60,17 @@ export class ScriptCommands {
     session.account = accountOf(outer);
     this.reply = call.reply;
     this.#outer = outer;
-    this.#call = call;
+    this.call = call;
     this.#scope = scopeOf(outer);
     this.#isReadOnly = isReadOnly;
   }
 
-  /** Writes the reply into `reply`. Throws a `CommandAborted`, or `NeedsDisk` if the request has changed nothing. */
-  serve({ kind, words, protocol }: CommandRequest): void {
-    const call = this.#call;
+  /**
+   * Returns the command of a request. The caller must run it on `call`, and then call `end`. Returns `undefined` if the
+   * reply is in `reply` already. Throws a `CommandAborted` or a `Restart`.
+   */
+  begin({ kind, words, protocol }: CommandRequest): Command | undefined {
+    const { call } = this;
     const { reply, server } = call;
     reply.end = 0;
     reply.protocol = protocol;
@@ -77,41 +79,54 @@ export class ScriptCommands {
     call.begin();
     const base = server.table.find(args.bytes, args.starts[0] as number, args.ends[0] as number);
     const command = base?.subcommands === undefined || args.count < 2 ? base : subcommandOf(call, base);
-    this.#command = command;
-    if (kind === 'check') return this.#check(command);
-    if (command === undefined) return reply.error('ERR Unknown Redis command called from script');
-    const refusal = this.#refusal(command);
-    if (refusal === undefined) this.#run(command);
-    else reply.error(`ERR ${refusal}`);
+    if (kind === 'check') {
+      this.#check(command);
+      return undefined;
+    }
+    const refusal = command === undefined ? 'Unknown Redis command called from script' : this.#refusal(command);
+    if (command === undefined || refusal !== undefined) {
+      reply.error(`ERR ${refusal}`);
+      return undefined;
+    }
+    this.#admit(command);
+    call.failure = undefined;
+    return command;
   }
 
-  /** The keys of the last request. */
-  keys(): EngineKey[] {
-    return this.#command === undefined ? [] : commandKeys(this.#command, this.#call);
+  /** Throws a `CommandAborted` if the outcome of the command ends the script. */
+  end(command: Command): void {
+    const { call } = this;
+    const { failure, keyspace } = call;
+    if (command.writes && (failure instanceof TooManyChanges || keyspace.pendingBytes > MAX_CHANGE_BYTES)) {
+      throw overLimit(`the script wrote more than ${MAX_CHANGE_BYTES} bytes`);
+    }
+    if (failure !== undefined && isNodeFailure(failure)) throw new CommandAborted(failureText(failure));
+    if (call.waitBatch > this.#outer.waitBatch) this.#outer.waitBatch = call.waitBatch;
+    call.server.onScriptCommand(command, call);
   }
 
   /** Passes the script's messages and keyspace events to its caller. */
   keepMessages(): void {
-    const { outbox } = this.#call.session;
+    const { outbox } = this.call.session;
     if (outbox.size > 0) outbox.copyTo(this.#outer.session.outbox);
   }
 
   /** Releases what the script has left in the reused session. */
   close(): void {
-    this.#call.session.outbox.truncate(0);
-    (this.#call.args as ScriptArgs).set(NO_WORDS);
+    this.call.session.outbox.truncate(0);
+    (this.call.args as ScriptArgs).set(NO_WORDS);
     this.reply.discard(this.reply.end, false);
   }
 
   #check(command: Command | undefined): void {
-    const { args, db, reply, session } = this.#call;
+    const { args, db, reply, session } = this.call;
     if (command === undefined) return reply.error('ERR Invalid command passed to redis.acl_check_cmd()');
     const isDenied = session.account?.rights.denial(new CommandNeeds(command, args, db)) !== undefined;
     reply.integer(isDenied ? 0 : 1);
   }
 
   #refusal(command: Command): string | undefined {
-    const call = this.#call;
+    const { call } = this;
     if (!arityFits(command, call.args.count)) return 'Wrong number of args calling Redis command from script';
     if (!command.runsInScripts) return 'This Redis command is not allowed from script';
     const denial = call.session.account && loggedDenial(call, call.session.account, command, call.db);
@@ -124,23 +139,14 @@ export class ScriptCommands {
     return undefined;
   }
 
-  #run(command: Command): void {
-    const call = this.#call;
+  #admit(command: Command): void {
+    const { call } = this;
     const feature = command.needsFeature?.(call.args);
     const outdated = feature === undefined ? undefined : call.ringHost?.ring.memberWithout(feature);
     if (outdated !== undefined) throw new CommandAborted(needsUpgrade(command, outdated));
     this.#scope?.require(call, command);
     const mayWait = call.node.holds.any && this.#outer.transactionScripts?.isRepeatable !== false;
     if (mayWait && blockingCommand(call, command) !== undefined) throw KEY_IS_HELD;
-    call.failure = undefined;
-    executeUntimed(call, command);
-    const { failure, keyspace } = call;
-    if (command.writes && (failure instanceof TooManyChanges || keyspace.pendingBytes > MAX_CHANGE_BYTES)) {
-      throw overLimit(`the script wrote more than ${MAX_CHANGE_BYTES} bytes`);
-    }
-    if (failure !== undefined && isNodeFailure(failure)) throw new CommandAborted(failureText(failure));
-    if (call.waitBatch > this.#outer.waitBatch) this.#outer.waitBatch = call.waitBatch;
-    call.server.onScriptCommand(command, call);
   }
 }
 

@@ -1,7 +1,7 @@
 /** The keys that a script may use on a ring: those of one slot, or of one unsharded database. */
 import { positionOf, slotOf } from '@torc/base/position';
 import { isUnsharded, type LeaderApi } from '@torc/node/request';
-import type { HoldScope } from '@torc/node/store/key-holds';
+import type { HoldScope } from '@torc/node/store/hold';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
@@ -20,6 +20,11 @@ export function scopeOf({ localScriptAt, partition, ringHost, scriptContext }: C
   if (scriptContext === undefined)
     throw new CommandAborted('ERR malformed forwarded command: a script lacks its context');
   return new ScriptScope(ringHost.leaders, partition, scriptContext.position, scriptContext.isGuess);
+}
+
+/** The keys that a long script holds. */
+export function holdScopeOf(call: Call): HoldScope {
+  return scopeOf(call) ?? { covers: () => true };
 }
 
 export class ScriptScope implements HoldScope {

@@ -13,7 +13,6 @@ import { Interpreter, MAX_SOURCE_BYTES } from './lua/interpreter.ts';
 import type { FunctionInfo } from './lua/registration.ts';
 import { libraryName, ProgramError } from './lua/shebang.ts';
 import { ScriptCache } from './script-cache.ts';
-import { ScriptTime } from './script-time.ts';
 
 export interface ScriptsParts {
   readonly clock: Clock;
@@ -36,7 +35,6 @@ export class Scripts {
   readonly cache: ScriptCache = new ScriptCache();
   readonly libraries: Libraries;
   readonly callers: Callers;
-  readonly time: ScriptTime;
   readonly workers: ScriptWorkers | undefined;
   /** In the order in which the calls began. */
   readonly runningFunctions: Set<RunningFunction> = new Set();
@@ -47,7 +45,6 @@ export class Scripts {
   constructor({ clock, holds, catalog, workers, libraries }: ScriptsParts) {
     this.libraries = libraries ?? new Libraries({ wallMs: () => clock.wallMs() });
     this.callers = new Callers(catalog);
-    this.time = new ScriptTime(clock);
     this.workers = workers;
     this.#clock = clock;
     this.#holds = holds;
@@ -90,7 +87,7 @@ export class Scripts {
    * only when it is first used.
    */
   manage(action: ScriptAction, source: Uint8Array): boolean {
-    if (action === 'kill') return this.#holds.closeAll('killed');
+    if (action === 'kill') return this.#holds.killScripts();
     if (action === 'flush') this.cache.clear();
     else if (source.length <= MAX_SOURCE_BYTES) this.cache.add(this.cache.programOf(latin1Text(source)), 'load');
     return false;

@@ -8,6 +8,9 @@ import type { Command, KeySpec } from '../command.ts';
 /** The index of a script's first key, after its name and `numkeys`. */
 export const FIRST_SCRIPT_KEY = 3;
 
+/** Copying this many keys takes a few milliseconds. It exceeds the number of values that Lua's `unpack` returns. */
+export const MAX_LEADING_KEYS = 8192;
+
 /** Returns the indexes of the key arguments. */
 export function keyArguments({ keySpecs }: Command, args: CommandArgs): number[] {
   const found: number[] = [];
@@ -55,6 +58,25 @@ export function commandKeys(command: Command, call: Call): EngineKey[] {
   return command.places?.(call) ?? keyArguments(command, call.args).map((arg) => keyAt(call.args, call.db, arg));
 }
 
+/** Copies of a call's first keys, for checks and loads that need not be complete. */
+export function leadingKeys(command: Command, call: Call, limit: number = MAX_LEADING_KEYS): EngineKey[] {
+  const { args, db } = call;
+  if (command.runsQueue === true) return leadingQueuedKeys(call, limit);
+  if (command.places !== undefined) return command.places(call).slice(0, limit);
+  return keyArguments(command, args)
+    .slice(0, limit)
+    .map((arg) => keyAt(args, db, arg));
+}
+
+function leadingQueuedKeys(outer: Call, limit: number): EngineKey[] {
+  const keys = (outer.session.transaction?.watched ?? []).slice(0, limit).map(({ key }) => key);
+  for (const { call, command } of queuedCalls(outer, limit)) {
+    if (keys.length >= limit) break;
+    for (const key of leadingKeys(command, call, limit - keys.length)) keys.push(key);
+  }
+  return keys;
+}
+
 /** A copy of the key in an argument. */
 export function keyAt(args: CommandArgs, db: number, arg: number): EngineKey {
   const bytes = args.bytes.slice(args.starts[arg], args.ends[arg]);
@@ -85,9 +107,9 @@ export interface QueuedCall {
  * Returns a call for each command that is queued in the connection's transaction. Each call has the database in which
  * its command will run, taking earlier queued SELECT commands into account.
  */
-export function queuedCalls(outer: Call): QueuedCall[] {
+export function queuedCalls(outer: Call, limit?: number): QueuedCall[] {
   let { db } = outer;
-  return (outer.session.transaction?.queue ?? []).map((queued) => {
+  return (outer.session.transaction?.queue ?? []).slice(0, limit).map((queued) => {
     const call = outer.nested(queued.args, queued.db ?? db);
     db = queued.command.selects?.(call) ?? db;
     return { command: queued.command, call };

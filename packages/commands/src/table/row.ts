@@ -148,7 +148,7 @@ function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]
     run: row.run,
     begin: row.begin,
     mayQueue: row.mayQueue,
-    runLong: row.runLong,
+    longWork: row.longWork,
     blocking: row.blocking,
     failed: row.failed,
     places: row.places,

@@ -1,27 +1,26 @@
 /**
- * MULTI, EXEC and DISCARD. EXEC runs the queue in one event-loop turn on one write set, so no other command is
- * interleaved, and a crash preserves all of its writes or none. As in Redis, the remaining commands still run after one
- * fails; the failed command's writes are undone. On a ring, EXEC runs on the leader of the keys (`forward-exec.ts`).
+ * MULTI, EXEC and DISCARD. EXEC runs the queue on one write set, so no other command is interleaved, and a crash
+ * preserves all of its writes or none. As in Redis, the remaining commands still run after one fails; the failed
+ * command's writes are undone. It takes one event-loop turn, unless it runs long (`long-exec.ts`). On a ring, EXEC runs
+ * on the leader of the keys (`forward-exec.ts`).
  */
 import { Refusal } from '@torc/base/errors';
 import type { EngineKey } from '@torc/storage/key';
 import type { Call } from '../call.ts';
-import type { Command, Prepared } from '../command.ts';
+import type { Command } from '../command.ts';
 import { EXEC_ABORT, refusalReply } from '../errors.ts';
-import { executeNested } from '../execute.ts';
-import { KEY_IS_HELD } from '../held-keys.ts';
-import { waitForRead, waitForWrite } from '../key-access.ts';
-import { type LongRun, runLong } from '../scripting/long-run.ts';
+import { waitForWrite } from '../key-access.ts';
+import { Restart, RUNS_LONG } from '../restart.ts';
+import { runCommand, runQueued } from '../run-command.ts';
 import { isRepeatable } from '../scripting/script-commands.ts';
-import { RUNS_LONG } from '../scripting/script-time.ts';
+import { MAX_INLINE_ARGUMENTS, spend } from '../slicing/sliced.ts';
 import { commandKeys, queuedCalls } from '../table/keys.ts';
 import type { Row } from '../table/row.ts';
-import { type Queued, Transaction, type WatchedKey } from '../transaction.ts';
+import { Transaction } from '../transaction.ts';
 import { forwardExec } from './forward-exec.ts';
-import { versionOf } from './watch.ts';
-
-/** Once the replies exceed this size, the remaining commands are skipped. It leaves room for one maximum-size value. */
-const MAX_REPLY_BYTES: number = 15 * 1024 * 1024;
+import { transactionWork } from './long-exec.ts';
+import { beginQueued, MAX_REPLY_BYTES } from './queued-command.ts';
+import { hasChanged } from './watch.ts';
 
 const multi: Row = {
   name: 'multi',
@@ -63,12 +62,15 @@ const exec: Row = {
   isForwarded: ({ session: { transaction } }) => transaction?.isOpen === true && !transaction.hasFailed,
   forward: forwardExec,
   places: transactionKeys,
-  runLong: runQueueLong,
+  longWork: transactionWork,
   failed: ({ session }) => (session.transaction = undefined),
   run(call): void {
     const { keyspace, node, reply, session, view } = call;
     const { transaction } = session;
     if (transaction?.isOpen !== true) return reply.error('ERR EXEC without MULTI');
+    if (!transaction.hasFailed && transaction.size > MAX_INLINE_ARGUMENTS && mayRunLong(call, transaction)) {
+      throw RUNS_LONG;
+    }
     // Read all of the transaction's keys first. If a key must be loaded from disk, EXEC is abandoned and run again.
     // That must happen before any queued command runs, because commands such as CONFIG SET cannot be undone.
     const keys = node.engine.isInMemory ? [] : transactionKeys(call);
@@ -90,37 +92,39 @@ function transactionKeys(call: Call): EngineKey[] {
   return [...watched.map(({ key }) => key), ...queuedCalls(call).flatMap((one) => commandKeys(one.command, one.call))];
 }
 
-/** Whether a key was written, was deleted or has expired since WATCH. */
-function hasChanged(call: Call, { key, stamp, wasLive }: WatchedKey): boolean {
-  const now = versionOf(call, key);
-  waitForRead(call);
-  return now.stamp !== stamp || now.wasLive !== wasLive;
+function mayRunLong(call: Call, { queue }: Transaction<Command>): boolean {
+  const hasWorkers = call.server.scripts.workers !== undefined;
+  return queue.every(({ command }) => (command.script === undefined ? isRepeatable(call, command) : hasWorkers));
 }
 
 function runAtomically(call: Call, transaction: Transaction<Command>): void {
   const { queue } = transaction;
   const { outbox } = call.session;
   const savepoint = outbox.size;
+  call.node.workBudget.begin();
   try {
     if (queue.some(({ command }) => command.flags.includes('denyoom'))) call.node.engine.admit(false);
-    if (call.keyspace.atomically(() => runQueue(call, queue))) waitForWrite(call);
+    if (call.keyspace.atomically(() => runQueue(call, transaction))) waitForWrite(call);
   } catch (error) {
     call.session.db = call.db;
-    if (error === RUNS_LONG || error === KEY_IS_HELD) call.session.transaction = transaction;
+    if (error instanceof Restart) call.session.transaction = transaction;
     if (!(error instanceof Refusal)) throw error;
     outbox.truncate(savepoint);
     call.reply.truncate(call.replyBegin);
     call.reply.error(EXEC_ABORT + refusalReply(error));
   } finally {
     outbox.step = 0;
+    call.node.workBudget.end();
   }
 }
 
-function runQueue(outer: Call, queue: readonly Queued<Command>[]): void {
+function runQueue(outer: Call, transaction: Transaction<Command>): void {
+  const { queue } = transaction;
   const { keyspace, node, reply } = outer;
   reply.array(queue.length);
   const full = reply.end + MAX_REPLY_BYTES;
   const call = outer.nested(outer.args, outer.db);
+  call.mayRunLong = mayRunLong(outer, transaction);
   if (queue.some(({ command }) => command.script !== undefined)) {
     call.transactionScripts = { isRepeatable: queue.every(({ command }) => isRepeatable(outer, command)), steps: 0 };
   }
@@ -128,42 +132,14 @@ function runQueue(outer: Call, queue: readonly Queued<Command>[]): void {
     const { command } = queued;
     if (!beginQueued(call, queued, step, full)) continue;
     if (command.readsEngine === true && keyspace.applyPending()) outer.waitBatch = node.engine.openBatch;
-    executeNested(call, command);
-    outer.waitBatch = Math.max(outer.waitBatch, call.waitBatch);
-  }
-}
-
-/** Runs the whole queue again over many event-loop turns, because one of its scripts runs long. */
-function runQueueLong(outer: Call): Promise<Prepared> {
-  const queue = outer.session.transaction?.queue ?? [];
-  const work = async (run: LongRun): Promise<void> => {
-    run.call.reply.array(queue.length);
-    for (const [step, queued] of queue.entries()) {
-      if (beginQueued(run.call, queued, step, MAX_REPLY_BYTES)) await run.queued(queued.command);
+    if (call.mayRunLong) spend(call, 1);
+    if (step < transaction.countedCommands) runCommand(call, command);
+    else {
+      runQueued(call, command);
+      transaction.countedCommands += 1;
     }
-  };
-  return runLong(outer, work, ({ session }, db) => {
-    session.transaction = undefined;
-    session.db = db;
-  });
-}
-
-/**
- * Prepares `call` for a queued command. If the replies so far end beyond the offset `full`, replies with an error and
- * returns false. The check must come before the command runs, because a command that has written data must not be
- * reported as failed.
- */
-function beginQueued(call: Call, { args, db }: Queued<Command>, step: number, full: number): boolean {
-  const { reply, session } = call;
-  if (reply.end > full) {
-    reply.error(`ERR this command was not run: earlier replies in the transaction exceed ${MAX_REPLY_BYTES} bytes`);
-    return false;
   }
-  session.outbox.step = step;
-  call.begin();
-  call.args = args;
-  call.db = db ?? session.db;
-  return true;
+  outer.waitBatch = Math.max(outer.waitBatch, call.waitBatch);
 }
 
 export const EXEC_ROWS: readonly Row[] = [multi, exec, discard];

@@ -16,7 +16,7 @@ import { runAside } from '@torc/storage/run-aside';
 import type { Call } from '../call.ts';
 import type { Forwarder } from '../command.ts';
 import { EXEC_ABORT } from '../errors.ts';
-import { executeNested } from '../execute.ts';
+import { runQueued } from '../run-command.ts';
 import type { SentMessage } from '../pubsub/outbox.ts';
 import { answerError, holding, publishing, type Render, thrown } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
@@ -177,7 +177,7 @@ class ForwardedExec {
     if (command.onRing !== undefined) return command.onRing(call, this.#ringHost.ring, this.#ringHost);
     return () => {
       call.begin();
-      executeNested(call, command);
+      runQueued(call, command);
     };
   }
 

@@ -6,6 +6,7 @@
 import type { EngineKey } from '@torc/storage/key';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
+import { waitForRead } from '../key-access.ts';
 import type { Render } from '../render.ts';
 import { elementsOf, isError, lineOf } from '../routing/reply-parts.ts';
 import type { Session } from '../session.ts';
@@ -37,7 +38,14 @@ const watch: Row = {
   },
 };
 
-export function versionOf({ keyspace, view }: Call, key: EngineKey): WatchedKey {
+/** Whether a key was written, was deleted or has expired since WATCH. */
+export function hasChanged(call: Call, { key, stamp, wasLive }: WatchedKey): boolean {
+  const now = versionOf(call, key);
+  waitForRead(call);
+  return now.stamp !== stamp || now.wasLive !== wasLive;
+}
+
+function versionOf({ keyspace, view }: Call, key: EngineKey): WatchedKey {
   const { bucket, bytes, start, end } = key;
   const wasLive = keyspace.read(bucket, bytes, start, end, view);
   return { key, stamp: keyspace.stampOf(bucket, bytes, start, end), wasLive };

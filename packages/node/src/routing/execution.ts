@@ -347,8 +347,8 @@ export class Execution {
   }
 
   #scheduleReport(): void {
-    const { holds, ports } = this.#parts.node;
-    if (this.#isReportDue || !holds.any || this.#loading.size === 0) return;
+    const { holds, ports, workBudget } = this.#parts.node;
+    if (this.#isReportDue || !(holds.any || workBudget.hasWaiters) || this.#loading.size === 0) return;
     this.#isReportDue = true;
     ports.clock.setTimer(REPORT_MS, () => {
       this.#isReportDue = false;

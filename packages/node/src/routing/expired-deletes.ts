@@ -97,7 +97,7 @@ export class ExpiredDeletes {
       try {
         if (!(current instanceof ExpiredFields))
           engine.withLoaded(() => expirer.expireEvenIfHeld(current, clock.wallMs()));
-        else if (waitsForHolds && holds.commands.some((hold) => hold.covers(current))) return;
+        else if (waitsForHolds && holds.all.some((hold) => !hold.isExclusive && hold.covers(current))) return;
         else count = engine.withLoaded(() => this.#deleteFields(current, maxCount));
       } catch (error) {
         // Reads must go on working on a full or damaged disk.

@@ -1,121 +1,97 @@
-/**
- * Holds on keys, for scripts that run over many event-loop turns. Such a script works on a private write set, while
- * other commands for its keys wait.
- *
- * 1. A hold's writes are applied in one turn, or never.
- * 2. Any other write to a held key ends the hold as `outdated`, so a hold that is still open has seen no stale value.
- *    Making commands wait only ensures progress. Hints, and a flush that has already begun, do not wait.
- * 3. Time stands still for a hold, and held keys do not expire.
- */
-import type { Clock, Timer } from '@torc/base/ports/clock';
+/** The open holds of a node (`hold.ts`), and the commands that wait to open one. */
+import type { Clock } from '@torc/base/ports/clock';
 import type { Identity } from '@torc/collections/pages/page-store';
-import { type EngineKey, FIRST_SYSTEM_BUCKET } from '@torc/storage/key';
+import type { EngineKey } from '@torc/storage/key';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
-import { CommandHold } from './command-hold.ts';
-import { Keyspace } from './keyspace.ts';
+import { TurnQueue } from '../time/turn-queue.ts';
+import { Hold, type HoldEnd, type HoldPlace } from './hold.ts';
 import type { RecordStore } from './record-store.ts';
-import { ValueCopier } from './views.ts';
-import { Scratch, WriteSet } from './write-set.ts';
 
 /**
- * Why a hold ended:
- * - `released`: its owner has finished.
- * - `outdated`: its keys may have changed, so its script must run again.
- * - `killed`: a client sent SCRIPT KILL.
- * - `timed-out`: its script ran for too long.
- * - `stopped`: the node is stopping.
+ * The limit for exclusive holds, and separately for the others, because each may keep a reply of the maximum size.
+ * Published in `docs/reference/limits.md`.
  */
-export type HoldEnd = 'released' | 'outdated' | 'killed' | 'timed-out' | 'stopped';
+export const MAX_HOLDS = 4;
 
-/** The keys of one slot, or of one unsharded database, on a ring. */
-export interface HoldScope {
-  readonly partition: number;
-  covers(bucket: number, position: number): boolean;
-}
-
-interface HoldParts {
+interface KeyHoldsParts {
   readonly clock: Clock;
   readonly expiryClock: ExpiryClock;
   readonly recordStore: RecordStore;
 }
 
 export class KeyHolds {
+  all: readonly Hold[] = [];
   /** Whether any hold is open. Every command checks this. */
   any = false;
-  /** Commands wait for a hold until it is this old, and are then rejected. */
+  /** Commands wait for an exclusive hold until it is this old, and are then rejected. */
   busyMs = 5000;
   /** The id stamps of the collections that long commands are building. They have pages, but no head yet. */
   readonly building: Set<number> = new Set();
-  /**
-   * The holds of commands that run in slices (`command-hold.ts`). `all`, `open` and `covering` concern only scripts.
-   */
-  commands: readonly CommandHold[] = [];
   /** Called for a collection that has pages, and that its command has stopped building. */
   onAbandoned: (db: number, identity: Identity) => void = () => {};
-  readonly #parts: HoldParts;
-  readonly #open = new Set<KeyHold>();
+  readonly #parts: KeyHoldsParts;
+  readonly #exclusiveQueue: TurnQueue;
+  readonly #sharedQueue: TurnQueue;
   #isStopped = false;
   readonly #onWrite = (key: EngineKey): void => {
-    for (const hold of this.#open) if (hold.covers(key.bucket, key.position)) hold.close('outdated');
-    for (const hold of this.commands) if (hold.covers(key)) hold.close('outdated');
+    for (const hold of this.all) if (hold.covers(key)) hold.close('outdated');
   };
 
-  constructor(parts: HoldParts) {
+  constructor(parts: KeyHoldsParts) {
     this.#parts = parts;
+    this.#exclusiveQueue = new TurnQueue(parts.clock, () => (this.areAllBusy ? MAX_HOLDS : this.#vacancies(true)));
+    this.#sharedQueue = new TurnQueue(parts.clock, () => this.#vacancies(false));
   }
 
-  get all(): readonly KeyHold[] {
-    return [...this.#open];
+  /** Whether no exclusive hold can be opened, and it is useless to wait for that. */
+  get areAllBusy(): boolean {
+    return this.all.filter(({ isBusy }) => isBusy).length >= MAX_HOLDS;
   }
 
-  /** Holds the keys in `scope`, or all keys of a standalone node. */
-  open(scope: HoldScope | undefined): KeyHold {
-    const hold: KeyHold = new KeyHold(this.#parts, scope, this.busyMs, () => {
-      this.#open.delete(hold);
-      this.#update();
-    });
-    this.#open.add(hold);
-    this.#update();
+  /** Returns a promise if a new hold must wait. `hasWaited` keeps the place of a caller that has waited before. */
+  waitForVacancy(isExclusive: boolean, hasWaited: boolean): Promise<void> | undefined {
+    const queue = isExclusive ? this.#exclusiveQueue : this.#sharedQueue;
+    const mayOpen = this.#vacancies(isExclusive) > 0 && (hasWaited || queue.length === 0);
+    return mayOpen ? undefined : queue.wait(hasWaited);
+  }
+
+  open(place: HoldPlace): Hold {
+    const { building, onAbandoned } = this;
+    const queue = place.scope === undefined ? this.#sharedQueue : this.#exclusiveQueue;
+    const onBusy = (): void => {
+      hold.markBusy();
+      queue.schedule();
+    };
+    const busyTimer = place.scope === undefined ? undefined : this.#parts.clock.setTimer(this.busyMs, onBusy);
+    const onClosed = (): void => {
+      busyTimer?.cancel();
+      this.#setAll(this.all.filter((other) => other !== hold));
+      queue.schedule();
+    };
+    const hold: Hold = new Hold({ ...this.#parts, building, onAbandoned, onClosed }, place);
+    this.#setAll([...this.all, hold]);
     if (this.#isStopped) hold.close('stopped');
     return hold;
   }
 
-  /** `partition` is undefined on a standalone node. */
-  openForCommand(partition: number | undefined): CommandHold {
-    const parts = { ...this.#parts, building: this.building, onAbandoned: this.onAbandoned };
-    const hold: CommandHold = new CommandHold(parts, partition, () => {
-      this.commands = this.commands.filter((other) => other !== hold);
-      this.#update();
-    });
-    this.commands = [...this.commands, hold];
-    this.#update();
-    if (this.#isStopped) hold.close('stopped');
-    return hold;
-  }
-
-  #update(): void {
-    this.any = this.#open.size > 0 || this.commands.length > 0;
-    this.#parts.recordStore.onWriteWhileHeld = this.any ? this.#onWrite : undefined;
-  }
-
-  /** Whether a script or a command may hold a key at this position, so that background work must leave it alone. */
+  /** Whether a key at this position may be held, so that background work must leave it alone. */
   isHeld(bucket: number, position: number): boolean {
-    if (!this.any) return false;
-    return this.covering(bucket, position) !== undefined || this.commands.some((hold) => hold.coversPosition(position));
+    return this.any && this.all.some((hold) => hold.coversPosition(bucket, position));
   }
 
-  covering(bucket: number, position: number): KeyHold | undefined {
-    for (const hold of this.#open) if (hold.covers(bucket, position)) return hold;
-    return undefined;
+  exclusiveAt(bucket: number, position: number): Hold | undefined {
+    return this.all.find((hold) => hold.isExclusive && hold.coversPosition(bucket, position));
   }
 
-  /** Ends all holds, or those in one partition. Only scripts can be killed. Returns whether a script has ended. */
-  closeAll(end: HoldEnd, partition?: number): boolean {
-    const holds = this.all.filter(({ scope }) => partition === undefined || scope?.partition === partition);
-    for (const hold of holds) hold.close(end);
-    if (end === 'outdated' || end === 'stopped') {
-      for (const hold of this.commands) if (partition === undefined || hold.partition === partition) hold.close(end);
-    }
+  /** Ends all holds, or those in one partition. */
+  closeAll(end: HoldEnd, partition?: number): void {
+    for (const hold of this.all) if (partition === undefined || hold.partition === partition) hold.close(end);
+  }
+
+  /** Ends the holds of scripts, and returns whether there were any. */
+  killScripts(): boolean {
+    const holds = this.all.filter(({ isExclusive }) => isExclusive);
+    for (const hold of holds) hold.close('killed');
     return holds.length > 0;
   }
 
@@ -124,111 +100,14 @@ export class KeyHolds {
     this.#isStopped = true;
     this.closeAll('stopped');
   }
-}
 
-export class KeyHold {
-  readonly scope: HoldScope | undefined;
-  /** Reads the node's records, and buffers writes until `apply`. Use it only inside `run`. */
-  readonly keyspace: Keyspace;
-  /** Resolves when waiting commands should try again, because the hold has ended or has become busy. */
-  readonly waited: Promise<void>;
-  /** Whether the hold is so old that commands no longer wait for it. */
-  isBusy = false;
-  end: HoldEnd | undefined;
-  /** Called once, when the hold ends. This may happen in the middle of another command's write. */
-  onEnd: () => void = () => {};
-  readonly #parts: HoldParts;
-  readonly #writes: HeldWrites;
-  readonly #wallMs: number;
-  readonly #lineageFloor: number;
-  readonly #expired: EngineKey[] = [];
-  readonly #busyTimer: Timer;
-  readonly #onClosed: () => void;
-  #wake: () => void = () => {};
-
-  constructor(parts: HoldParts, scope: HoldScope | undefined, busyMs: number, onClosed: () => void) {
-    this.#parts = parts;
-    this.scope = scope;
-    this.#onClosed = onClosed;
-    this.#writes = new HeldWrites(parts.recordStore, new Scratch(), new ValueCopier());
-    this.keyspace = new Keyspace(this.#writes);
-    this.#wallMs = parts.expiryClock.wallMs();
-    this.#lineageFloor = parts.recordStore.lineageFloor;
-    this.waited = new Promise((resolve) => (this.#wake = resolve));
-    this.#busyTimer = parts.clock.setTimer(busyMs, () => {
-      this.isBusy = true;
-      this.#wake();
-    });
+  #vacancies(isExclusive: boolean): number {
+    return Math.max(0, MAX_HOLDS - this.all.filter((hold) => hold.isExclusive === isExclusive).length);
   }
 
-  covers(bucket: number, position: number): boolean {
-    return bucket < FIRST_SYSTEM_BUCKET && (this.scope?.covers(bucket, position) ?? true);
-  }
-
-  /** Runs one step of the script, which uses `keyspace`. */
-  run<T>(work: () => T): T {
-    const { expiryClock, recordStore } = this.#parts;
-    const { running } = recordStore;
-    running.begin(0);
-    try {
-      return expiryClock.frozenAt(this.#wallMs, work);
-    } finally {
-      running.end();
-      if (this.scope !== undefined) for (const key of running.expired ?? []) this.#noteExpired(key);
-    }
-  }
-
-  /** Returns a function that drops the writes that are buffered from now on. */
-  savepoint(): () => void {
-    const { size } = this.#writes;
-    return () => this.#writes.truncate(size);
-  }
-
-  /**
-   * Ends the hold, and stores its writes as those of the current command. Returns `outdated`, and stores nothing, if
-   * the hold is no longer valid. Throws a `Refusal` if the disk is full.
-   */
-  apply(): 'outdated' | 'unchanged' | 'written' {
-    const { recordStore } = this.#parts;
-    // `lineageFloor` changes whenever writes are rolled back, and the script may have read those writes.
-    const isValid = this.end === undefined && recordStore.lineageFloor === this.#lineageFloor;
-    this.close('released');
-    if (!isValid) return 'outdated';
-    for (const key of this.#expired) recordStore.running.foundExpired(key);
-    if (this.#writes.size === 0) return 'unchanged';
-    recordStore.prepare();
-    this.#writes.store();
-    return 'written';
-  }
-
-  close(end: HoldEnd): void {
-    if (this.end !== undefined) return;
-    this.end = end;
-    this.#busyTimer.cancel();
-    this.#onClosed();
-    this.#wake();
-    this.onEnd();
-  }
-
-  #noteExpired(key: EngineKey): void {
-    if (this.#expired.length < MAX_EXPIRED_KEYS) this.#expired.push(key);
-  }
-}
-
-/**
- * A leader deletes the expired keys that a script has read, up to this many, before it replies. Background expiry
- * deletes the rest.
- */
-const MAX_EXPIRED_KEYS = 4096;
-
-/** A write set that outlasts the commands that use it. */
-class HeldWrites extends WriteSet {
-  protected override readonly copiesPages = true;
-
-  /** Called at the end of each command. The writes stay buffered. */
-  override apply(): void {}
-
-  store(): void {
-    super.apply();
+  #setAll(all: readonly Hold[]): void {
+    this.all = all;
+    this.any = all.length > 0;
+    this.#parts.recordStore.onWriteWhileHeld = this.any ? this.#onWrite : undefined;
   }
 }

@@ -41,14 +41,14 @@ export interface Records
     Partial<Pick<RecordStore, 'fetch' | 'forget' | 'collection'>> {
   /** Whether these records may be out of date, so that a key that is absent here may have a value on other replicas. */
   readonly mayBeStale: boolean;
+  /** An upper bound on the size of the buffered writes in the commit log, if they are destined for it. */
+  readonly logBytes?: number;
   writeSet(): PendingRecords;
 }
 
 /** A view of the node's records that buffers writes. The writes can be rolled back until `apply` stores them. */
 export interface PendingRecords extends Records {
   readonly size: number;
-  /** An upper bound on the size of the writes in the commit log, if they are destined for it. */
-  readonly logBytes?: number;
   newCollection?(key: EngineKey, shape: Shape): Collection;
   truncate(size: number): void;
   apply(): void;
@@ -234,7 +234,7 @@ export class Keyspace {
 
   /** The size of the transaction's buffered writes, including those that later ones have replaced. */
   get pendingBytes(): number {
-    return this.#writeSet?.logBytes ?? 0;
+    return this.#records.logBytes ?? 0;
   }
 
   /**

@@ -1,7 +1,8 @@
-/** Holds of long scripts on a standalone node. */
+/** Holds of long runs on a standalone node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
+import type { Collection } from '@torc/collections/collection';
 import { Span } from '@torc/collections/pages/span';
 import { LIST_SHAPE, pushElement } from '@torc/collections/types/list';
 import { ReadView } from '../../src/store/views.ts';
@@ -19,8 +20,9 @@ test('a rollback ends a hold, whose heads may refer to pages that no longer exis
     const list = keyspace.newCollection(0, key, 0, key.length, LIST_SHAPE);
     for (let n = 0; n < 4000; n += 1) pushElement(list, 'right', Span.of(new Uint8Array(400)));
   });
-  const hold = holds.open(undefined);
-  const list = hold.run(() => hold.keyspace.openCollection(0, key, 0, key.length, new ReadView()));
+  const hold = holds.open({});
+  let list: Collection | undefined;
+  hold.run(() => (list = hold.keyspace.openCollection(0, key, 0, key.length, new ReadView())));
   await world.turn();
   assert.ok(engine.refusedBatches > 0);
   assert.throws(() => list?.tree(0).cursor().seekRank(0), /is missing/);

@@ -10,6 +10,7 @@
  */
 // Imported because the global `performance` is a getter, which makes each use 50% slower.
 import { performance } from 'node:perf_hooks';
+import process from 'node:process';
 import { assert } from '@torc/base/assert';
 import { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Clock, Timer } from '@torc/base/ports/clock';
@@ -18,6 +19,8 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
 /** Interval between lag samples. An idle process is woken less often. */
 const SAMPLE_MS = { busy: 50, idle: 1000 };
+
+type NewerProcess = typeof process & { threadCpuUsage?(): NodeJS.CpuUsage };
 
 export class SystemClock implements Clock {
   /** Event loop delays, sampled twenty times per second while the process is busy. */
@@ -48,6 +51,12 @@ export class SystemClock implements Clock {
 
   wallMs(): number {
     return Date.now();
+  }
+
+  /** Before Node 22.19, this includes the other threads of the process. */
+  cpuMs(): number {
+    const { user, system } = (process as NewerProcess).threadCpuUsage?.() ?? process.cpuUsage();
+    return (user + system) / 1000;
   }
 
   lagMs(): number {

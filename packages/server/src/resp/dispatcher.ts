@@ -3,7 +3,8 @@ import { type BlockingCommand, isBlocking, timeoutOf } from '@torc/commands/bloc
 import type { Call } from '@torc/commands/call';
 import type { Command, Prepared } from '@torc/commands/command';
 import { dispatch } from '@torc/commands/dispatch';
-import { execute, MUST_FORWARD } from '@torc/commands/execute';
+import { execute } from '@torc/commands/execute';
+import { MUST_FORWARD } from '@torc/commands/restart';
 import { readLevelAt } from '@torc/commands/routing/levels';
 import { SharedArc } from '@torc/commands/routing/shared-arc';
 import type { LeaderApi } from '@torc/node/request';

@@ -52,10 +52,10 @@ describe('large collections', () => {
     await fill(client, 'list');
     const { holds } = node.server.node;
     const copied = say(client, 'COPY list copy');
-    while (holds.commands.length === 0) await new Promise(setImmediate);
+    while (holds.all.length === 0) await new Promise(setImmediate);
     const popped = say(scripter, "EVAL return(redis.call('LPOP','list')) 0");
     assert.equal(await say(other, 'SET other 1'), 'OK');
-    assert.equal(await say(other, 'RPUSH list last').then(() => holds.commands.length), 0);
+    assert.equal(await say(other, 'RPUSH list last').then(() => holds.all.length), 0);
     assert.deepEqual([await copied, await popped], ['1', ELEMENTS[0]]);
     await assertWhole(client, 'copy');
   });
@@ -68,9 +68,9 @@ describe('large collections', () => {
     const { holds } = node.server.node;
     await say(first, 'SADD set old');
     const before = say(first, 'SRANDMEMBER set -100000');
-    while (holds.commands.length === 0) await new Promise(setImmediate);
+    while (holds.all.length === 0) await new Promise(setImmediate);
     const added = say(writer, 'SADD set new');
-    while (holds.commands[0]?.isAwaited === false) await new Promise(setImmediate);
+    while (holds.all[0]?.isAwaited === false) await new Promise(setImmediate);
     const after = await say(second, 'SRANDMEMBER set -70000');
     assert.deepEqual([(await before).includes('new'), await added, after.includes('new')], [false, '1', true]);
   });

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
-import { executeNested } from '@torc/commands/execute';
 import { argsFrom } from '@torc/commands/args';
 import type { Command } from '@torc/commands/command';
 import { writeArg } from '@torc/commands/key-access';
+import { runCommand } from '@torc/commands/run-command';
 import { CommandTable } from '@torc/commands/table/command-table';
 import { family, type Row } from '@torc/commands/table/row';
 import { Subscriber } from '@torc/node/pubsub/subscriptions';
@@ -23,7 +23,7 @@ const announce: Row = {
   writes: true,
   keySpecs: [{ flags: ['OW', 'update'] }],
   run(call): void {
-    executeNested(call.nested(argsFrom(['PUBLISH', 'c', call.copy(2)]), call.db), COMMANDS.named('publish') as Command);
+    runCommand(call.nested(argsFrom(['PUBLISH', 'c', call.copy(2)]), call.db), COMMANDS.named('publish') as Command);
     if (call.isWord(2, 'fail')) throw new Refusal('value-too-long', 'the command failed');
     writeArg(call, 1, 2);
   },

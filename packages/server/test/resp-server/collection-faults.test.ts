@@ -32,8 +32,8 @@ test('a crash in the disk read of a sliced command is not an unhandled rejection
   engine.parts.cache.resize(0);
   world.disk.onCrash(() => world.clock.kill());
   client.send('LRANGE list 0 -1');
-  assert.equal(world.server.node.holds.commands.length, 1);
+  assert.equal(world.server.node.holds.all.length, 1);
   world.disk.crash();
   await setImmediate();
-  assert.equal(world.server.node.holds.commands.length, 0);
+  assert.equal(world.server.node.holds.all.length, 0);
 });

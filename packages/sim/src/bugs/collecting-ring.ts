@@ -75,7 +75,7 @@ class CollectingRun {
     await this.#ask(['DEL', KEY]);
     const { collector, holds } = this.#leader().running.node;
     const { freedPages } = collector.figures;
-    const hold = holds.open(undefined);
+    const hold = holds.open({ scope: { covers: () => true } });
     await this.#ring.world.pass(REST_MS);
     if (collector.figures.freedPages > freedPages) this.#ring.violations.push('pages were freed under a hold');
     hold.close('released');

@@ -1,0 +1,94 @@
+/** Runs the code of one command synchronously, in a write set if it needs one. `execute.ts` states the guarantees. */
+import type { Call } from './call.ts';
+import type { Command } from './command.ts';
+import { failureText } from './errors.ts';
+import { waitForWrite } from './key-access.ts';
+import { requireDeliverable } from './routing/forwarded-reply.ts';
+import { noteMultiSlotUse } from './routing/multi-slot-use.ts';
+import { hasSeveralKeys } from './table/keys.ts';
+
+/**
+ * The minimum number of keys for which a multi-key command prefetches its keys. Such a prefetch evicts the keys that
+ * were already prefetched for the following pipelined commands. With fewer keys, that loss outweighs the gain.
+ */
+const MIN_FORESEEN_KEYS = 4;
+
+/** If the command fails, its writes are discarded and it gets an error reply. Throws `NeedsDisk` or a `Restart`. */
+export function runCommand(call: Call, command: Command): void {
+  const savepoint = call.session.outbox.size;
+  try {
+    startCommand(call, command);
+  } catch (error) {
+    call.session.outbox.truncate(savepoint);
+    fail(call, command, error);
+  }
+}
+
+/** Like `runCommand`, for a command of a transaction. It is counted in the statistics. */
+export function runQueued(call: Call, command: Command): void {
+  const { stats } = call.server;
+  stats.mark();
+  runCommand(call, command);
+  stats.ran(command, call);
+}
+
+/** Like `runCommand`, but it throws if the command fails. */
+export function startCommand(call: Call, command: Command): void {
+  if (command.writes) call.keyspace.prepare();
+  if (!command.isSimple) noteMultiSlotUse(call, command);
+  if (command.opensCollections === true) runOnCollections(call, command);
+  else if (command.isSimple || command.runsQueue === true || !hasSeveralKeys(command, call.args)) command.run(call);
+  else runOnSeveralKeys(call, command);
+}
+
+/** Discards a partial reply, and answers with the error. Other exceptions are rethrown. */
+export function fail(call: Call, command: Command, error: unknown): void {
+  call.reply.truncate(call.replyBegin);
+  const text = failureText(error);
+  if (text === undefined) throw error;
+  call.reply.error(text);
+  call.failure = error;
+  command.failed?.(call);
+}
+
+/** A command that only removes elements is admitted on a full disk, like DEL. */
+function runOnCollections(call: Call, command: Command): void {
+  if (command.needsRoom) call.node.engine.admit(false);
+  runOnSeveralKeys(call, command);
+}
+
+/**
+ * Runs a multi-key command. It is a separate function because it creates a closure, which would make V8 allocate on
+ * every call of the enclosing function.
+ */
+function runOnSeveralKeys(call: Call, command: Command): void {
+  const { stats } = call.server;
+  const { keyspaceHits, keyspaceMisses } = stats;
+  const isForeseen = foreseeKeys(call, command);
+  try {
+    if (!command.writes) command.run(call);
+    else if (call.keyspace.atomically(() => runWrite(call, command))) waitForWrite(call);
+  } catch (error) {
+    stats.keyspaceHits = keyspaceHits;
+    stats.keyspaceMisses = keyspaceMisses;
+    throw error;
+  } finally {
+    if (isForeseen) call.keyspace.forget();
+  }
+}
+
+function runWrite(call: Call, command: Command): void {
+  command.run(call);
+  if (command.opensCollections === true) requireDeliverable(call);
+}
+
+/**
+ * Prefetches the keys of a multi-key command, so that their cache misses are served in parallel. Returns whether it
+ * did; if so, the caller must call `Keyspace.forget` after the command.
+ */
+function foreseeKeys({ args, db, keyspace }: Call, { keys }: Command): boolean {
+  const { 0: first, 1: last, 2: step } = keys;
+  if (last >= 0 || args.count + last - first < (MIN_FORESEEN_KEYS - 1) * step) return false;
+  keyspace.foresee(db, args, first, args.count + last, step);
+  return true;
+}

@@ -1,0 +1,53 @@
+/**
+ * Runs a script as part of a long run (`slicing/long-run.ts`). The Lua code runs in a worker, and the main thread runs
+ * each of its commands on the held keys.
+ */
+import { assert } from '@torc/base/assert';
+import type { LongRunContext } from '../command.ts';
+import { invocationOf, resolveScript, type ScriptCommand } from './invocation.ts';
+import type { WorkerRun } from './lua/bridge.ts';
+import { overLimit, ScriptCommands } from './script-commands.ts';
+
+/** Runs the script whose arguments are in `run.call`, and appends its reply. If it throws, its writes are dropped. */
+export async function runInWorker(run: LongRunContext, command: ScriptCommand): Promise<void> {
+  const { call, hold } = run;
+  const { runningFunctions, workers } = call.server.scripts;
+  assert(workers !== undefined, 'only a node with workers runs long scripts');
+  run.requireHold();
+  const script = resolveScript(call, command);
+  const commands = new ScriptCommands(call, script.isReadOnly);
+  const rollBack = hold.savepoint();
+  const worker = workers.start(invocationOf(call, script));
+  hold.onEnd = () => worker.stop();
+  const running = { args: call.args, beganMs: call.server.clock.monotonicMs() };
+  if (script.functionName !== undefined) runningFunctions.add(running);
+  try {
+    const reply = await serve(run, worker, commands);
+    call.reply.reserveValues(reply.length);
+    call.reply.raw(reply);
+    commands.keepMessages();
+  } catch (error) {
+    if (hold.isValid) rollBack();
+    throw error;
+  } finally {
+    hold.onEnd = () => {};
+    runningFunctions.delete(running);
+    worker.stop();
+    commands.close();
+  }
+}
+
+async function serve(run: LongRunContext, worker: WorkerRun, commands: ScriptCommands): Promise<Uint8Array> {
+  const { reply } = commands;
+  for (let step = await worker.next(); ; step = await worker.next(reply.bytes.slice(0, reply.end))) {
+    run.requireHold();
+    assert(step !== undefined, 'a worker is stopped only when its hold ends');
+    if (step.kind === 'reply') return step.reply;
+    if (step.kind === 'limit') throw overLimit(step.problem);
+    const command = commands.begin(step);
+    if (command === undefined) continue;
+    await run.nested(commands.call, command);
+    run.requireHold();
+    commands.end(command);
+  }
+}

@@ -1,0 +1,53 @@
+/**
+ * Stores the pages of the collections that a long command creates, before it stores their heads. The result can
+ * therefore be larger than one entry of the commit log.
+ */
+import type { Hold } from '@torc/node/store/hold';
+import { sleep } from '@torc/node/time/sleep';
+import type { Call } from '../call.ts';
+
+/** Pages are stored in entries of about this size. */
+const ENTRY_BYTES: number = 512 * 1024;
+
+export class PageBuilder {
+  readonly #call: Call;
+  readonly #hold: Hold;
+  readonly #minBytes: number;
+  readonly #setsHeadEarly: boolean;
+  /** The commit log batch of the pages that were stored last. */
+  #storedBatch = 0;
+
+  /** The simulator sets `isTiny`, so that faults can fall between many entries. */
+  constructor(call: Call, hold: Hold, isTiny: boolean) {
+    this.#call = call;
+    this.#hold = hold;
+    this.#minBytes = isTiny ? 1 : ENTRY_BYTES;
+    this.#setsHeadEarly = call.node.probe.planted('build-sets-head-early');
+  }
+
+  isEntryFull(): boolean {
+    return this.#call.keyspace.pendingBytes >= ENTRY_BYTES && this.#hold.storableBytes >= ENTRY_BYTES;
+  }
+
+  /**
+   * Stores the buffered pages, if they are enough for an entry. It first waits until the previous entry is committed,
+   * so that the command outruns neither the disk nor the followers.
+   */
+  async storePages(): Promise<void> {
+    const hold = this.#hold;
+    const { node, server } = this.#call;
+    if (hold.storableBytes < this.#minBytes) return;
+    while (
+      hold.isValid &&
+      (node.agreedBatch < this.#storedBatch || (node.engine.isMemoryFull && !node.engine.isFull))
+    ) {
+      await sleep(server.clock, 1);
+    }
+    if (!hold.isValid) return;
+    node.engine.admit(false);
+    const { openBytes, openBatch } = node.engine;
+    if (!node.writeAside(hold.partition, () => hold.storePages(this.#setsHeadEarly))) return hold.close('outdated');
+    if (node.engine.openBatch === openBatch && node.engine.openBytes > openBytes) this.#storedBatch = openBatch;
+    node.probe.reached('command: stores pages before its head');
+  }
+}

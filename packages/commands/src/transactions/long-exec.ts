@@ -1,0 +1,60 @@
+/** Runs the queue of a transaction as a long run (`slicing/long-run.ts`). */
+import type { Call } from '../call.ts';
+import type { Command, LongRunContext, LongWork } from '../command.ts';
+import { failureText } from '../errors.ts';
+import { fail } from '../run-command.ts';
+import { holdScopeOf } from '../scripting/script-scope.ts';
+import { runInWorker } from '../scripting/worker-run.ts';
+import type { Steps } from '../slicing/sliced.ts';
+import { Transaction } from '../transaction.ts';
+import { beginQueued, MAX_REPLY_BYTES } from './queued-command.ts';
+import { hasChanged } from './watch.ts';
+
+export function transactionWork(outer: Call): LongWork {
+  const transaction = outer.session.transaction ?? new Transaction<Command>();
+  const hasScripts = transaction.queue.some(({ command }) => command.script !== undefined);
+  return {
+    scope: hasScripts ? holdScopeOf(outer) : undefined,
+    run: (run) => runQueue(run, transaction),
+    onApplied({ session }, db) {
+      session.transaction = undefined;
+      session.db = db;
+    },
+  };
+}
+
+async function runQueue(run: LongRunContext, transaction: Transaction<Command>): Promise<void> {
+  const { call } = run;
+  const { queue } = transaction;
+  const { stats } = call.server;
+  let isChanged = false;
+  // Reading the watched keys again also adds them to the hold.
+  function* checkWatched(): Steps {
+    for (const watched of transaction.watched) {
+      isChanged ||= hasChanged(call, watched);
+      yield;
+    }
+  }
+  await run.steps(checkWatched());
+  if (isChanged) return call.reply.nullArray();
+  if (queue.some(({ command }) => command.needsRoom)) call.node.engine.admit(false);
+  call.reply.array(queue.length);
+  for (const [step, queued] of queue.entries()) {
+    const { command } = queued;
+    if (!beginQueued(call, queued, step, MAX_REPLY_BYTES)) continue;
+    await (command.script === undefined ? run.nested(call, command) : runScript(run, command));
+    if (step < transaction.countedCommands) continue;
+    stats.mark();
+    stats.ran(command, call);
+    transaction.countedCommands += 1;
+  }
+}
+
+async function runScript(run: LongRunContext, command: Command): Promise<void> {
+  try {
+    await runInWorker(run, command);
+  } catch (error) {
+    if (failureText(error) === undefined) throw error;
+    fail(run.call, command, error);
+  }
+}

@@ -1,0 +1,26 @@
+/** Prepares the commands of a transaction, one after the other. */
+import type { Call } from '../call.ts';
+import type { Command } from '../command.ts';
+import type { Queued } from '../transaction.ts';
+
+/** Once the replies exceed this size, the remaining commands are skipped. It leaves room for one maximum-size value. */
+export const MAX_REPLY_BYTES: number = 15 * 1024 * 1024;
+
+/**
+ * Prepares `call` for a queued command. If the replies so far end beyond the offset `full`, replies with an error and
+ * returns false. The check must come before the command runs, because a command that has written data must not be
+ * reported as failed.
+ */
+export function beginQueued(call: Call, { args, db }: Queued<Command>, step: number, full: number): boolean {
+  const { reply, session } = call;
+  if (reply.end > full) {
+    reply.error(`ERR this command was not run: earlier replies in the transaction exceed ${MAX_REPLY_BYTES} bytes`);
+    return false;
+  }
+  session.outbox.step = step;
+  // `call.waitBatch` is not reset, because the transaction's reply waits for the reads of all its commands.
+  call.replyBegin = reply.end;
+  call.args = args;
+  call.db = db ?? session.db;
+  return true;
+}

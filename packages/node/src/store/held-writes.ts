@@ -1,0 +1,97 @@
+/** The write set of a hold (`hold.ts`). It outlasts the slices that use it, and remembers the keys that they access. */
+import type { TorcRecord } from '@torc/base/record/record';
+import type { VersionVector } from '@torc/base/record/version-vector';
+import type { Identity } from '@torc/collections/pages/page-store';
+import type { Collection } from '@torc/collections/collection';
+import type { Shape } from '@torc/collections/shape';
+import type { EngineKey } from '@torc/storage/key';
+import type { RecordStore } from './record-store.ts';
+import { type NextVersion, type ReadView, ValueCopier } from './views.ts';
+import { Scratch, WriteSet } from './write-set.ts';
+
+export interface NewCollection {
+  readonly db: number;
+  readonly identity: Identity;
+}
+
+/** This exceeds the number of keys in one command. */
+const MAX_HASH_VALUES: number = 2 * 1024 * 1024;
+
+/** A set of hash values, which counts as containing all values once it is full. */
+class HashValues {
+  readonly #values = new Set<number>();
+
+  add(value: number): void {
+    if (this.#values.size < MAX_HASH_VALUES) this.#values.add(value);
+  }
+
+  has(value: number): boolean {
+    return this.#values.size >= MAX_HASH_VALUES || this.#values.has(value);
+  }
+}
+
+export class HeldWrites extends WriteSet {
+  protected override readonly copiesPages = true;
+  readonly created: NewCollection[] = [];
+  readonly #hashes = new HashValues();
+  readonly #positions = new HashValues();
+  readonly #store: RecordStore;
+
+  constructor(store: RecordStore) {
+    super(store, new Scratch(), new ValueCopier());
+    this.#store = store;
+  }
+
+  /** Compares two hash values, because a million keys would often collide with other keys in one. */
+  hasAccessed(key: EngineKey): boolean {
+    return this.#positions.has(key.position) && this.#hashes.has(this.#store.hashOf(key));
+  }
+
+  hasAccessedPosition(position: number): boolean {
+    return this.#positions.has(position);
+  }
+
+  override read(key: EngineKey, into: ReadView): boolean {
+    this.#access(key);
+    return super.read(key, into);
+  }
+
+  override record(key: EngineKey): TorcRecord | undefined {
+    this.#access(key);
+    return super.record(key);
+  }
+
+  /** A write also depends on the stored record, whose timestamp it must exceed. */
+  override write(key: EngineKey, next: NextVersion, context?: VersionVector): void {
+    this.#access(key);
+    super.write(key, next, context);
+  }
+
+  override newCollection(key: EngineKey, shape: Shape): Collection {
+    this.#access(key);
+    return super.newCollection(key, shape);
+  }
+
+  override newIdentity(db: number, position: number): Identity {
+    const identity = super.newIdentity(db, position);
+    this.created.push({ db, identity });
+    return identity;
+  }
+
+  /** Only the pages of collections that had no pages before can be stored early. */
+  get storableBytes(): number {
+    return this.bytesIfOnlyPagesOf((id) => this.created.some(({ identity }) => identity.stamp === id.stamp));
+  }
+
+  /** Called at the end of each slice. The writes stay buffered. */
+  override apply(): void {}
+
+  store(): void {
+    super.apply();
+  }
+
+  #access(key: EngineKey): void {
+    this.#hashes.add(this.#store.hashOf(key));
+    this.#positions.add(key.position);
+  }
+}
