@@ -51,6 +51,10 @@ export function argsFrom(words: Words, spare?: CommandArgs): CommandArgs {
   return { bytes, starts, ends, count };
 }
 
+export function argBytes({ starts, ends }: CommandArgs, arg: number): number {
+  return (ends[arg] as number) - (starts[arg] as number);
+}
+
 /** Decodes an argument as latin1: one character per byte. */
 export function argText({ bytes, starts, ends }: CommandArgs, arg: number): string {
   return latin1Text(bytes, starts[arg], ends[arg]);

@@ -11,16 +11,26 @@ import type { Call } from './call.ts';
 import { CommandAborted, WRONG_TYPE } from './errors.ts';
 import { countLookup, removeKey, waitForRead } from './key-access.ts';
 import { notify } from './pubsub/notify.ts';
+import { Pace } from './slicing/pace.ts';
+import type { Steps } from './slicing/sliced.ts';
 
 /** An open collection takes a few KiB of memory (`docs/reference/limits.md`). */
 const MAX_SOURCES = 16_384;
 
-/** Call it before opening `count` collections that stay open together. */
-export function requireFewSources(count: number): void {
-  if (count <= MAX_SOURCES) return;
-  throw new CommandAborted(
-    `ERR a command may combine at most ${MAX_SOURCES} keys: store partial results, and combine those`,
-  );
+/** Opens the collections in the arguments from `first` up to `end`, which then stay open together. */
+export function* openSources<Source>(first: number, end: number, open: (arg: number) => Source): Steps<Source[]> {
+  if (end - first > MAX_SOURCES) {
+    throw new CommandAborted(
+      `ERR a command may combine at most ${MAX_SOURCES} keys: store partial results, and combine those`,
+    );
+  }
+  const sources: Source[] = [];
+  const pace = new Pace();
+  for (let arg = first; arg < end; arg += 1) {
+    sources.push(open(arg));
+    if (pace.endsStep(0)) yield;
+  }
+  return sources;
 }
 
 /** Returns `undefined` if the key has no value, and aborts the command if it has another type. */

@@ -5,8 +5,10 @@ import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
 import { cursorAt, DEFAULT_COUNT, MAX_COUNT } from '../keys/scan.ts';
+import type { Steps } from '../slicing/sliced.ts';
 import { clampToSafe } from '../values/int64.ts';
 import { prependHeader } from './late-header.ts';
+import { STEP_ENTRIES } from './visible-entries.ts';
 
 export const SCAN_SYNTAX = 'key cursor:integer [MATCH pattern:pattern] [COUNT count:integer]';
 
@@ -44,12 +46,12 @@ export class ElementScan {
    * returns the number of values that it has added to the reply. The page goes on for as long as `isCompact` returns
    * true for every entry.
    */
-  replyPage(
+  *replyPage(
     map: Pick<FieldMap, 'scan' | 'field'>,
     write: () => number,
     isCompact: () => boolean,
     acceptsNoValues = false,
-  ): void {
+  ): Steps {
     this.#parseOptions(acceptsNoValues);
     const glob = this.#glob;
     let length = 0;
@@ -59,7 +61,11 @@ export class ElementScan {
       const { bytes, start, end } = map.field();
       if (glob === undefined || glob.matches(bytes, start, end)) length += write();
     };
-    let next = map.scan(this.#cursor, this.#count, visit);
+    let next = map.scan(this.#cursor, Math.min(this.#count, STEP_ENTRIES), visit);
+    for (let left = this.#count - STEP_ENTRIES; left > 0 && next !== 0; left -= STEP_ENTRIES) {
+      yield;
+      next = map.scan(next, Math.min(left, STEP_ENTRIES), visit);
+    }
     while (next !== 0 && goesOn) next = map.scan(next, COMPACT_STEP, visit);
     const { reply } = this.#call;
     prependHeader(this.#call, () => {

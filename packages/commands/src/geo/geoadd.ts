@@ -1,10 +1,12 @@
 /** GEOADD, GEOPOS, GEOHASH and GEODIST. A geospatial index is a sorted set whose scores encode positions. */
 import type { SortedSet } from '@torc/collections/types/sorted-set';
-import { SYNTAX_ERROR } from '../args.ts';
+import { argBytes, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argSpan } from '../collection-access.ts';
+import { Pace } from '../slicing/pace.ts';
+import { sliced } from '../slicing/sliced.ts';
 import { lookUpSortedSet } from '../sorted-sets/access.ts';
-import { addMembers, CH, NX, optionFlagAt, XX } from '../sorted-sets/zadd.ts';
+import { Addition, CH, NX, optionFlagAt, XX } from '../sorted-sets/zadd.ts';
 import type { Row } from '../table/row.ts';
 import { distanceM } from './area.ts';
 import { positionAt, replyDistance, replyPosition, UNIT_SYNTAX, unitAt } from './geo-values.ts';
@@ -39,9 +41,7 @@ const geoadd: Row = {
     for (; (optionFlagAt(call, first) & (NX | XX | CH)) !== 0; first += 1) options |= optionFlagAt(call, first);
     const hasTriples = first < count && (count - first) % 3 === 0;
     if (!hasTriples || (options & (NX | XX)) === (NX | XX)) return call.reply.error(SYNTAX_ERROR);
-    const scores: number[] = [];
-    for (let arg = first; arg < count; arg += 3) scores.push(scoreOf(positionAt(call, arg)));
-    addMembers(call, options, scores, 3);
+    new Addition(call, options, first, 3, (_, arg) => scoreOf(positionAt(call, arg))).run();
   },
 };
 
@@ -50,16 +50,18 @@ const geopos: Row = {
   name: 'geopos',
   summary: 'Returns the longitudes and latitudes of members.',
   syntax: 'key [member ...]',
-  run(call): void {
+  ...sliced(function* (call) {
     const { args, reply } = call;
     const set = lookUpSortedSet(call, 1);
     reply.array(args.count - 2);
+    const pace = new Pace();
     for (let arg = 2; arg < args.count; arg += 1) {
       const position = memberPosition(call, set, arg);
       if (position === undefined) reply.nullArray();
       else replyPosition(reply, position);
+      if (pace.endsStep(argBytes(args, arg))) yield;
     }
-  },
+  }),
 };
 
 const geohash: Row = {
@@ -67,16 +69,18 @@ const geohash: Row = {
   name: 'geohash',
   summary: 'Returns the positions of members as geohash strings.',
   syntax: 'key [member ...]',
-  run(call): void {
+  ...sliced(function* (call) {
     const { args, reply } = call;
     const set = lookUpSortedSet(call, 1);
     reply.array(args.count - 2);
+    const pace = new Pace();
     for (let arg = 2; arg < args.count; arg += 1) {
       const position = memberPosition(call, set, arg);
       if (position === undefined) reply.null();
       else reply.byteString(geohashText(position));
+      if (pace.endsStep(argBytes(args, arg))) yield;
     }
-  },
+  }),
 };
 
 const geodist: Row = {

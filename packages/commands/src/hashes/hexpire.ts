@@ -1,6 +1,8 @@
 /** The commands that set, read and remove the expiry of a hash's fields. Each replies with one integer per field. */
 import type { Call } from '../call.ts';
 import { argSpan } from '../collection-access.ts';
+import { Pace } from '../slicing/pace.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import type { ExpiryOption } from '../values/expiry.ts';
 import { type ExpiryCondition, fieldExpiryAt, FIELDS_SYNTAX, onlyFields, parseExpireOptions } from './field-options.ts';
@@ -21,11 +23,12 @@ const hpersist: Row = {
   summary: 'Removes the expiry of fields of a hash.',
   complexity: 'O(log N) per field',
   syntax: `key ${FIELDS_SYNTAX}`,
-  run(call): void {
+  ...sliced(function* (call) {
     const { reply } = call;
     const hash = openHash(call);
     const { first, end } = onlyFields(call);
     reply.array(end - first);
+    const pace = new Pace();
     for (let arg = first; arg < end; arg += 1) {
       const field = argSpan(call, arg);
       if (hash?.has(field) !== true) reply.integer(NO_FIELD);
@@ -34,9 +37,10 @@ const hpersist: Row = {
         hash.setExpiry(field, 0);
         reply.integer(CHANGED);
       }
+      if (pace.endsStep(field.length)) yield;
     }
     if (hash?.collection.isChanged === true) finishChange(call, hash, 'hpersist');
-  },
+  }),
 };
 
 function expireRow(name: string, option: ExpiryOption): Row {
@@ -49,12 +53,12 @@ function expireRow(name: string, option: ExpiryOption): Row {
     name,
     summary: `Sets the ${subject}, in ${unit}.`,
     syntax: `key ${time} [NX | XX | GT | LT] ${FIELDS_SYNTAX}`,
-    run: (call) => expireFields(call, option, name),
+    ...sliced((call) => expireFields(call, option, name)),
   };
 }
 
 /** A time in the past deletes the fields. */
-function expireFields(call: Call, option: ExpiryOption, command: string): void {
+function* expireFields(call: Call, option: ExpiryOption, command: string): Steps {
   const { reply } = call;
   const hash = openHash(call);
   const expiresAtMs = fieldExpiryAt(call, 2, option, command);
@@ -62,6 +66,7 @@ function expireFields(call: Call, option: ExpiryOption, command: string): void {
   const isPast = expiresAtMs <= call.node.wallMs();
   let isChanged = false;
   reply.array(fields.end - fields.first);
+  const pace = new Pace();
   for (let arg = fields.first; arg < fields.end; arg += 1) {
     const field = argSpan(call, arg);
     if (hash?.has(field) !== true) reply.integer(NO_FIELD);
@@ -72,6 +77,7 @@ function expireFields(call: Call, option: ExpiryOption, command: string): void {
       reply.integer(isPast ? DELETED : CHANGED);
       isChanged = true;
     }
+    if (pace.endsStep(field.length)) yield;
   }
   if (hash !== undefined && isChanged) finishChange(call, hash, isPast ? 'hdel' : 'hexpire');
 }
@@ -94,13 +100,15 @@ function ttlRow(name: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 
     keySpecs: [{ flags: ['RO', 'access'] }],
     tips: origin === 'now' ? ['nondeterministic_output'] : undefined,
     summary: `Returns the ${subject}, in ${unit}: -1 for no expiry, -2 for no field.`,
-    run(call): void {
+    ...sliced(function* (call) {
       const { reply } = call;
       const hash = lookUpHash(call);
       const { first, end } = onlyFields(call);
       reply.array(end - first);
+      const pace = new Pace();
       for (let arg = first; arg < end; arg += 1) {
         const field = argSpan(call, arg);
+        if (pace.endsStep(field.length)) yield;
         if (hash?.has(field) !== true) {
           reply.integer(NO_FIELD);
           continue;
@@ -109,7 +117,7 @@ function ttlRow(name: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 
         const ms = origin === 'now' ? expiresAtMs - hash.nowMs : expiresAtMs;
         reply.integer(expiresAtMs === 0 ? NO_EXPIRY : Math.ceil(unit === 'seconds' ? ms / 1000 : ms));
       }
-    },
+    }),
   };
 }
 

@@ -1,7 +1,9 @@
 /** The commands that read a hash. They skip expired fields. */
 import type { Span } from '@torc/collections/pages/span';
+import type { Hash } from '@torc/collections/types/hash';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';
+import { type Batches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argSpan, replySpan } from '../collection-access.ts';
 import { COMPACT, ElementScan, SCAN_SYNTAX } from '../elements/element-scan.ts';
@@ -27,6 +29,15 @@ const hget: Row = {
   run: (call) => replyValue(call.reply, lookUpHash(call)?.get(argSpan(call, 2))),
 };
 
+const VALUES: Batches<Hash | undefined> = {
+  first: 2,
+  width: 1,
+  run(call, first, end, hash): number {
+    for (let arg = first; arg < end; arg += 1) replyValue(call.reply, hash?.get(argSpan(call, arg)));
+    return end - first;
+  },
+};
+
 const hmget: Row = {
   ...hget,
   name: 'hmget',
@@ -34,10 +45,9 @@ const hmget: Row = {
   complexity: 'O(log N) per field',
   syntax: 'key field ...',
   run(call): void {
-    const { args, reply } = call;
     const hash = lookUpHash(call);
-    reply.array(args.count - 2);
-    for (let arg = 2; arg < args.count; arg += 1) replyValue(reply, hash?.get(argSpan(call, arg)));
+    call.reply.array(call.args.count - 2);
+    runBatches(call, VALUES, hash);
   },
 };
 
@@ -101,7 +111,7 @@ const hscan: Row = {
   summary: 'Returns a page of the fields and values of a hash, and the cursor for the next page.',
   complexity: 'O(log N + count)',
   syntax: `${SCAN_SYNTAX} [NOVALUES]`,
-  run(call): void {
+  ...sliced(function* (call) {
     const { reply } = call;
     const scan = new ElementScan(call);
     const hash = lookUpHash(call);
@@ -117,8 +127,8 @@ const hscan: Row = {
     const { map } = hash;
     const isCompact = (): boolean =>
       map.count <= COMPACT.hashFields && Math.max(map.field().length, map.value().length) <= COMPACT.elementBytes;
-    scan.replyPage(map, write, isCompact, true);
-  },
+    yield* scan.replyPage(map, write, isCompact, true);
+  }),
 };
 
 const hrandfield: Row = {

@@ -1,7 +1,9 @@
 /** The commands that set, increment and delete the fields of a hash. */
 import { asciiBytes } from '@torc/base/bytes';
 import { Span } from '@torc/collections/pages/span';
+import type { Hash } from '@torc/collections/types/hash';
 import { NOT_AN_INTEGER } from '../args.ts';
+import { type Batches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argSpan, elementSpan, replySpan } from '../collection-access.ts';
 import { CommandAborted, wrongArity } from '../errors.ts';
@@ -12,6 +14,24 @@ import { finishChange, newHash, openHash } from './hash-access.ts';
 
 const ZERO = Span.of(asciiBytes('0'));
 
+const HSET_PAIRS: Batches<Hash> = {
+  first: 2,
+  width: 2,
+  run(call, first, end, hash): number {
+    let added = 0;
+    for (let arg = first; arg < end; arg += 2) {
+      const field = elementSpan(call, arg);
+      if (hash.set(field, elementSpan(call, arg + 1))) added += 1;
+      else hash.setExpiry(field, 0);
+    }
+    return added;
+  },
+  finish(call, added, hash): void {
+    finishChange(call, hash, 'hset');
+    call.reply.integer(added);
+  },
+};
+
 const hset: Row = {
   name: 'hset',
   writes: true,
@@ -21,7 +41,15 @@ const hset: Row = {
   summary: 'Sets fields of a hash, and returns the number of new ones.',
   complexity: 'O(log N) per field',
   syntax: 'key {field value} ...',
-  run: (call) => call.reply.integer(setFields(call, hset)),
+  run: (call) => runBatches(call, HSET_PAIRS, openForPairs(call, hset)),
+};
+
+const HMSET_PAIRS: Batches<Hash> = {
+  ...HSET_PAIRS,
+  finish(call, _, hash): void {
+    finishChange(call, hash, 'hset');
+    call.reply.ok();
+  },
 };
 
 const hmset: Row = {
@@ -29,25 +57,12 @@ const hmset: Row = {
   name: 'hmset',
   summary: 'Sets fields of a hash.',
   replyIfChanged: OK_REPLY,
-  run(call): void {
-    setFields(call, hmset);
-    call.reply.ok();
-  },
+  run: (call) => runBatches(call, HMSET_PAIRS, openForPairs(call, hmset)),
 };
 
-/** Returns the number of new fields. */
-function setFields(call: Call, command: Row): number {
-  const { count } = call.args;
-  if (count % 2 !== 0) throw new CommandAborted(wrongArity(command));
-  const hash = openHash(call) ?? newHash(call);
-  let added = 0;
-  for (let arg = 2; arg < count; arg += 2) {
-    const field = elementSpan(call, arg);
-    if (hash.set(field, elementSpan(call, arg + 1))) added += 1;
-    else hash.setExpiry(field, 0);
-  }
-  finishChange(call, hash, 'hset');
-  return added;
+function openForPairs(call: Call, command: Row): Hash {
+  if (call.args.count % 2 !== 0) throw new CommandAborted(wrongArity(command));
+  return openHash(call) ?? newHash(call);
 }
 
 const hsetnx: Row = {
@@ -68,6 +83,20 @@ const hsetnx: Row = {
   },
 };
 
+const DELETIONS: Batches<Hash> = {
+  first: 2,
+  width: 1,
+  run(call, first, end, hash): number {
+    let deleted = 0;
+    for (let arg = first; arg < end; arg += 1) if (hash.delete(argSpan(call, arg))) deleted += 1;
+    return deleted;
+  },
+  finish(call, deleted, hash): void {
+    if (deleted > 0) finishChange(call, hash, 'hdel');
+    call.reply.integer(deleted);
+  },
+};
+
 const hdel: Row = {
   ...hset,
   name: 'hdel',
@@ -77,11 +106,8 @@ const hdel: Row = {
   syntax: 'key field ...',
   run(call): void {
     const hash = openHash(call);
-    if (hash === undefined) return call.reply.integer(0);
-    let deleted = 0;
-    for (let arg = 2; arg < call.args.count; arg += 1) if (hash.delete(argSpan(call, arg))) deleted += 1;
-    if (deleted > 0) finishChange(call, hash, 'hdel');
-    call.reply.integer(deleted);
+    if (hash === undefined) call.reply.integer(0);
+    else runBatches(call, DELETIONS, hash);
   },
 };
 

@@ -2,6 +2,8 @@
 import type { Hash } from '@torc/collections/types/hash';
 import type { Call } from '../call.ts';
 import { argSpan, elementSpan } from '../collection-access.ts';
+import { Pace } from '../slicing/pace.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
 import { ONE_REPLY, type Row } from '../table/row.ts';
 import { type ExOptions, FIELDS_SYNTAX, onlyFields, parseExOptions } from './field-options.ts';
 import { finishChange, newHash, openHash } from './hash-access.ts';
@@ -20,28 +22,33 @@ const hsetex: Row = {
   complexity: 'O(log N) per field',
   syntax: `key [FNX | FXX] [${EXPIRY_SYNTAX} | KEEPTTL] FIELDS {numfields:integer {field value} ...}`,
   replyIfChanged: ONE_REPLY,
-  run(call): void {
+  ...sliced(function* (call) {
     const options = parseExOptions(call, 'hsetex');
     const { fields, expiry } = options;
     const hash = openHash(call) ?? newHash(call);
-    if (!holds(call, hash, options)) return call.reply.integer(0);
+    if (options.condition !== undefined && !(yield* holds(call, hash, options))) return call.reply.integer(0);
     const isPast = typeof expiry === 'number' && expiry <= hash.nowMs;
+    const pace = new Pace();
     for (let arg = fields.first; arg < fields.end; arg += 2) {
       const field = elementSpan(call, arg);
-      hash.set(field, elementSpan(call, arg + 1));
+      const value = elementSpan(call, arg + 1);
+      hash.set(field, value);
       if (isPast) hash.delete(field);
       else if (expiry !== 'flag') hash.setExpiry(field, expiry ?? 0);
+      if (pace.endsStep(field.length + value.length)) yield;
     }
     if (typeof expiry === 'number') finishChange(call, hash, 'hset', isPast ? 'hdel' : 'hexpire');
     else finishChange(call, hash, 'hset');
     call.reply.integer(1);
-  },
+  }),
 };
 
-function holds(call: Call, hash: Hash, { condition, fields }: ExOptions): boolean {
-  if (condition === undefined) return true;
+function* holds(call: Call, hash: Hash, { condition, fields }: ExOptions): Steps<boolean> {
+  const pace = new Pace();
   for (let arg = fields.first; arg < fields.end; arg += 2) {
-    if (hash.has(argSpan(call, arg)) !== (condition === 'fxx')) return false;
+    const field = argSpan(call, arg);
+    if (hash.has(field) !== (condition === 'fxx')) return false;
+    if (pace.endsStep(field.length)) yield;
   }
   return true;
 }
@@ -55,17 +62,19 @@ const hgetex: Row = {
   summary: 'Returns the values of fields of a hash, and sets or removes their expiry.',
   complexity: 'O(log N) per field',
   syntax: `key [${EXPIRY_SYNTAX} | PERSIST] ${FIELDS_SYNTAX}`,
-  run(call): void {
+  ...sliced(function* (call) {
     const { reply } = call;
     const hash = openHash(call);
     const { fields, expiry } = parseExOptions(call, 'hgetex');
     const isPast = typeof expiry === 'number' && expiry <= call.node.wallMs();
     let isChanged = false;
     reply.array(fields.end - fields.first);
+    const pace = new Pace();
     for (let arg = fields.first; arg < fields.end; arg += 1) {
       const field = argSpan(call, arg);
       const value = hash?.get(field);
       replyValue(reply, value);
+      if (pace.endsStep(field.length + (value?.length ?? 0))) yield;
       if (hash === undefined || value === undefined || expiry === undefined) continue;
       isChanged ||= expiry !== 'flag' || hash.expiryOf(field) !== 0;
       if (isPast) hash.delete(field);
@@ -74,7 +83,7 @@ const hgetex: Row = {
     if (hash === undefined || !isChanged) return;
     if (expiry === 'flag') finishChange(call, hash, 'hpersist');
     else finishChange(call, hash, isPast ? 'hdel' : 'hexpire');
-  },
+  }),
 };
 
 const hgetdel: Row = {
@@ -83,18 +92,21 @@ const hgetdel: Row = {
   keySpecs: [{ flags: ['RW', 'access', 'delete'] }],
   summary: 'Returns the values of fields of a hash, and deletes the fields.',
   syntax: `key ${FIELDS_SYNTAX}`,
-  run(call): void {
+  ...sliced(function* (call) {
     const { reply } = call;
     const hash = openHash(call);
     const { first, end } = onlyFields(call);
     reply.array(end - first);
+    const pace = new Pace();
     for (let arg = first; arg < end; arg += 1) {
       const field = argSpan(call, arg);
-      replyValue(reply, hash?.get(field));
+      const value = hash?.get(field);
+      replyValue(reply, value);
       hash?.delete(field);
+      if (pace.endsStep(field.length + (value?.length ?? 0))) yield;
     }
     if (hash?.collection.isChanged === true) finishChange(call, hash, 'hdel');
-  },
+  }),
 };
 
 export const HSETEX_ROWS: readonly Row[] = [hsetex, hgetex, hgetdel];

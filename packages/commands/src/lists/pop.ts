@@ -9,6 +9,7 @@ import type { Call } from '../call.ts';
 import { argSpan, deleteIfEmpty, openCollection, replySpan } from '../collection-access.ts';
 import { CommandAborted, wrongArity } from '../errors.ts';
 import { notify } from '../pubsub/notify.ts';
+import { Pace } from '../slicing/pace.ts';
 import { type Steps, sliced } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { countAt, endAt } from './list-args.ts';
@@ -71,10 +72,12 @@ function blockingPopRow(name: string, end: ListEnd): Row {
     flags: ['noscript', 'blocking'],
     keySpecs: [{ flags: TAKES, last: -2 }],
     blocking: blocksOnKeys(LIST),
-    run(call): void {
+    ...sliced(function* (call) {
       const { args, reply } = call;
       timeoutAt(args, args.count - 1);
+      const pace = new Pace();
       for (let arg = 1; arg < args.count - 1; arg += 1) {
+        if (pace.endsStep(0)) yield;
         const list = openCollection(call, arg, LIST_SHAPE);
         if (list === undefined) continue;
         reply.array(2);
@@ -82,7 +85,7 @@ function blockingPopRow(name: string, end: ListEnd): Row {
         return popOne(call, arg, list, end);
       }
       reply.nullArray();
-    },
+    }),
   };
 }
 
@@ -96,7 +99,9 @@ function* popFromFirst(call: Call, numkeysAt: number, timeoutArg?: number): Step
   const count = hasCount ? countAt(call, endArg + 2, 1, 'ERR count should be greater than 0') : 1;
   if (args.count !== endArg + (hasCount ? 3 : 1)) throw new CommandAborted(SYNTAX_ERROR);
   if (timeoutArg !== undefined) timeoutAt(args, timeoutArg);
+  const pace = new Pace();
   for (let arg = numkeysAt + 1; arg < endArg; arg += 1) {
+    if (pace.endsStep(0)) yield;
     const list = openCollection(call, arg, LIST_SHAPE);
     if (list === undefined) continue;
     reply.array(2);

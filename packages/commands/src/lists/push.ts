@@ -1,10 +1,24 @@
 /** LPUSH, RPUSH, LPUSHX and RPUSHX. */
+import type { Collection } from '@torc/collections/collection';
 import { ELEMENTS, LIST_SHAPE, type ListEnd, pushElement } from '@torc/collections/types/list';
+import { type Batches, runBatches } from '../argument-batches.ts';
 import { elementSpan, notifyChange, openCollection, openOrCreate } from '../collection-access.ts';
 import type { Row } from '../table/row.ts';
 
 function pushRow(name: string, since: string, end: ListEnd, creates: boolean): Row {
   const event = end === 'left' ? 'lpush' : 'rpush';
+  const pushes: Batches<Collection> = {
+    first: 2,
+    width: 1,
+    run(call, firstArg, endArg, list): number {
+      for (let arg = firstArg; arg < endArg; arg += 1) pushElement(list, end, elementSpan(call, arg));
+      return endArg - firstArg;
+    },
+    finish(call, _, list): void {
+      notifyChange(call, event, 1, list);
+      call.reply.integer(list.tree(ELEMENTS).count);
+    },
+  };
   return {
     name,
     since,
@@ -16,10 +30,8 @@ function pushRow(name: string, since: string, end: ListEnd, creates: boolean): R
     keySpecs: [{ flags: ['RW', 'insert'] }],
     run(call): void {
       const list = creates ? openOrCreate(call, 1, LIST_SHAPE) : openCollection(call, 1, LIST_SHAPE);
-      if (list === undefined) return call.reply.integer(0);
-      for (let arg = 2; arg < call.args.count; arg += 1) pushElement(list, end, elementSpan(call, arg));
-      notifyChange(call, event, 1, list);
-      call.reply.integer(list.tree(ELEMENTS).count);
+      if (list === undefined) call.reply.integer(0);
+      else runBatches(call, pushes, list);
     },
   };
 }

@@ -7,9 +7,10 @@ import type { Call } from '../call.ts';
 import { argSpan, deleteIfEmpty, elementSpan, lookUpCollection, openCollection } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
 import { notify } from '../pubsub/notify.ts';
+import { Pace } from '../slicing/pace.ts';
 import { type Steps, sliced } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { countAt, ELEMENTS_PER_STEP, integerAt } from './list-args.ts';
+import { countAt, integerAt } from './list-args.ts';
 
 const ZERO_RANK =
   "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list";
@@ -26,7 +27,8 @@ class Search {
   readonly #direction: 1 | -1;
   /** The number of elements that may still be compared. */
   #left: number;
-  #compared = 0;
+  readonly #pace = new Pace();
+  #mustYield = false;
 
   constructor(list: Collection, element: Span, isForward: boolean, maxLength = Infinity) {
     const length = list.tree(ELEMENTS).count;
@@ -40,10 +42,7 @@ class Search {
   /** Moves to the next match, and returns whether there is one. */
   *next(): Steps<boolean> {
     while (this.#left > 0) {
-      if (this.#compared >= ELEMENTS_PER_STEP) {
-        this.#compared = 0;
-        yield;
-      }
+      if (this.#mustYield) yield;
       if (this.#step()) return true;
     }
     return false;
@@ -60,9 +59,10 @@ class Search {
     for (;;) {
       this.rank += this.#direction;
       this.#left -= 1;
-      this.#compared += 1;
-      if (cursor.value().equals(this.#element)) return true;
-      if (this.#left === 0 || this.#compared === ELEMENTS_PER_STEP) return false;
+      const element = cursor.value();
+      this.#mustYield = this.#pace.endsStep(element.length);
+      if (element.equals(this.#element)) return true;
+      if (this.#left === 0 || this.#mustYield) return false;
       if (this.#direction === 1) cursor.next();
       else cursor.previous();
     }
@@ -109,7 +109,13 @@ const lpos: Row = {
       // The limit on replies also bounds this array.
       reply.reserveValues(found.length * MIN_INTEGER_BYTES);
     }
-    reply.value(count === undefined ? (found[0] ?? null) : found);
+    if (count === undefined) return reply.value(found[0] ?? null);
+    reply.array(found.length);
+    const pace = new Pace();
+    for (const index of found) {
+      reply.integer(index);
+      if (pace.endsStep(0)) yield;
+    }
   }),
 };
 

@@ -3,7 +3,7 @@ import type { Span } from '@torc/collections/pages/span';
 import type { MemberSet } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { replySpan, requireFewSources } from '../collection-access.ts';
+import { openSources, replySpan } from '../collection-access.ts';
 import { prependHeader } from '../elements/late-header.ts';
 import { readKey, removeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
@@ -40,7 +40,8 @@ function* subtract([first, ...others]: Sources, emit: Emit): Steps {
 
 function* unite(sources: Sources, emit: Emit): Steps {
   for (const set of sources) {
-    if (set !== undefined) yield* filter(set, [], true, emit, Infinity);
+    if (set === undefined) continue;
+    yield* filter(set, [], true, emit, Infinity);
     yield;
   }
 }
@@ -63,9 +64,8 @@ function* filter({ map }: MemberSet, others: readonly MemberSet[], isIn: boolean
   }
 }
 
-function lookUpSources(call: Call, first: number, end: number = call.args.count): Sources {
-  requireFewSources(end - first);
-  return Array.from({ length: end - first }, (_, index) => lookUpSet(call, first + index));
+function lookUpSources(call: Call, first: number, end: number = call.args.count): Steps<Sources> {
+  return openSources(first, end, (arg) => lookUpSet(call, arg));
 }
 
 function replyRow({ name, result, complexity, repeats, walk }: Operation): Row {
@@ -81,7 +81,7 @@ function replyRow({ name, result, complexity, repeats, walk }: Operation): Row {
     ...sliced(function* (call) {
       const distinct = repeats ? new DistinctReply(call) : undefined;
       let count = 0;
-      yield* walk(lookUpSources(call, 1), (member) => {
+      yield* walk(yield* lookUpSources(call, 1), (member) => {
         if (distinct === undefined) replySpan(call.reply, member);
         else distinct.add(member);
         count += 1;
@@ -102,7 +102,7 @@ function storeRow({ name, result, complexity, walk }: Operation): Row {
     complexity,
     syntax: 'destination:key key ...',
     ...sliced(function* (call) {
-      const sources = lookUpSources(call, 2);
+      const sources = yield* lookUpSources(call, 2);
       const isNew = !readKey(call, 1);
       const destination = newSet(call, 1);
       yield* walk(sources, (member) => destination.add(member));
@@ -139,7 +139,7 @@ const sintercard: Row = {
       limit = value === 0 ? Infinity : clampToSafe(value);
     }
     let count = 0;
-    yield* intersect(lookUpSources(call, 2, end), () => (count += 1), limit);
+    yield* intersect(yield* lookUpSources(call, 2, end), () => (count += 1), limit);
     reply.integer(count);
   }),
 };

@@ -1,6 +1,7 @@
 /** The commands that add and remove the members of a set. */
 import type { MemberSet } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
+import { type Batches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argSpan, deleteIfEmpty, elementSpan, notifyChange, replySpan } from '../collection-access.ts';
 import { requireReplyRoom } from '../elements/random-picks.ts';
@@ -12,6 +13,20 @@ import { ONE_REPLY, type Row } from '../table/row.ts';
 import { newSet, openSet } from './set-access.ts';
 import { replyMembers } from './smembers.ts';
 
+const ADDITIONS: Batches<MemberSet> = {
+  first: 2,
+  width: 1,
+  run(call, first, end, set): number {
+    let added = 0;
+    for (let arg = first; arg < end; arg += 1) if (set.add(elementSpan(call, arg))) added += 1;
+    return added;
+  },
+  finish(call, added, set): void {
+    if (added > 0) notifyChange(call, 'sadd', 1, set.collection);
+    call.reply.integer(added);
+  },
+};
+
 const sadd: Row = {
   name: 'sadd',
   writes: true,
@@ -21,12 +36,20 @@ const sadd: Row = {
   summary: 'Adds members to a set, and returns the number of new ones.',
   complexity: 'O(log N) per member',
   syntax: 'key member ...',
-  run(call): void {
-    const set = openSet(call, 1) ?? newSet(call, 1);
-    let added = 0;
-    for (let arg = 2; arg < call.args.count; arg += 1) if (set.add(elementSpan(call, arg))) added += 1;
-    if (added > 0) notifyChange(call, 'sadd', 1, set.collection);
-    call.reply.integer(added);
+  run: (call) => runBatches(call, ADDITIONS, openSet(call, 1) ?? newSet(call, 1)),
+};
+
+const REMOVALS: Batches<MemberSet> = {
+  first: 2,
+  width: 1,
+  run(call, first, end, set): number {
+    let removed = 0;
+    for (let arg = first; arg < end; arg += 1) if (set.delete(argSpan(call, arg))) removed += 1;
+    return removed;
+  },
+  finish(call, removed, set): void {
+    if (removed > 0) finishRemoval(call, set, 'srem');
+    call.reply.integer(removed);
   },
 };
 
@@ -38,11 +61,8 @@ const srem: Row = {
   summary: 'Removes members from a set, and returns their number.',
   run(call): void {
     const set = openSet(call, 1);
-    if (set === undefined) return call.reply.integer(0);
-    let removed = 0;
-    for (let arg = 2; arg < call.args.count; arg += 1) if (set.delete(argSpan(call, arg))) removed += 1;
-    if (removed > 0) finishRemoval(call, set, 'srem');
-    call.reply.integer(removed);
+    if (set === undefined) call.reply.integer(0);
+    else runBatches(call, REMOVALS, set);
   },
 };
 

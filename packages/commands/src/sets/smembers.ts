@@ -1,6 +1,7 @@
 /** The commands that read one set. */
 import type { MemberSet } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
+import { type Batches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argSpan, replySpan } from '../collection-access.ts';
 import { COMPACT, ElementScan, SCAN_SYNTAX } from '../elements/element-scan.ts';
@@ -31,6 +32,15 @@ const sismember: Row = {
   run: (call) => call.reply.integer(lookUpSet(call, 1)?.has(argSpan(call, 2)) === true ? 1 : 0),
 };
 
+const MEMBERSHIPS: Batches<MemberSet | undefined> = {
+  first: 2,
+  width: 1,
+  run(call, first, end, set): number {
+    for (let arg = first; arg < end; arg += 1) call.reply.integer(set?.has(argSpan(call, arg)) === true ? 1 : 0);
+    return end - first;
+  },
+};
+
 const smismember: Row = {
   ...scard,
   name: 'smismember',
@@ -40,10 +50,9 @@ const smismember: Row = {
   complexity: 'O(log N) per member',
   syntax: 'key member ...',
   run(call): void {
-    const { args, reply } = call;
     const set = lookUpSet(call, 1);
-    reply.array(args.count - 2);
-    for (let arg = 2; arg < args.count; arg += 1) reply.integer(set?.has(argSpan(call, arg)) === true ? 1 : 0);
+    call.reply.array(call.args.count - 2);
+    runBatches(call, MEMBERSHIPS, set);
   },
 };
 
@@ -96,7 +105,7 @@ const sscan: Row = {
   summary: 'Returns a page of the members of a set, and the cursor for the next page.',
   complexity: 'O(log N + count)',
   syntax: SCAN_SYNTAX,
-  run(call): void {
+  ...sliced(function* (call) {
     const scan = new ElementScan(call);
     const map = lookUpSet(call, 1)?.map;
     if (map === undefined) return scan.replyEmpty();
@@ -104,12 +113,12 @@ const sscan: Row = {
       replySpan(call.reply, map.field());
       return 1;
     };
-    scan.replyPage(map, write, () => {
+    yield* scan.replyPage(map, write, () => {
       const { bytes, start, end } = map.field();
       if (map.count <= COMPACT.elements) return end - start <= COMPACT.elementBytes;
       return map.count <= COMPACT.integers && parseInt64(bytes, start, end) !== undefined;
     });
-  },
+  }),
 };
 
 export const SMEMBERS_ROWS: readonly Row[] = [scard, sismember, smismember, smembers, srandmember, sscan];

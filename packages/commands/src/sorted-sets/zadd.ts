@@ -1,9 +1,12 @@
 /** ZADD, ZINCRBY and ZREM. */
+import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { SYNTAX_ERROR } from '../args.ts';
+import { areFew, type Batches, eachBatch, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argSpan, deleteIfEmpty, elementSpan, notifyChange } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
 import { notify } from '../pubsub/notify.ts';
+import { runSteps, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { newSortedSet, openSortedSet } from './access.ts';
 import { floatAt, NOT_A_FLOAT, replyScore } from './scores.ts';
@@ -37,13 +40,13 @@ function parseAndAdd(call: Call, impliedOptions: number): void {
   }
   const error = optionsError(options, args.count - first);
   if (error !== undefined) return reply.error(error);
-  const scores: number[] = [];
-  for (let arg = first; arg < args.count; arg += 2) {
-    const score = floatAt(args, arg);
-    if (score === undefined) return reply.error(NOT_A_FLOAT);
-    scores.push(score);
-  }
-  addMembers(call, options, scores, 2);
+  new Addition(call, options, first, 2, scoreAt).run();
+}
+
+function scoreAt({ args }: Call, arg: number): number {
+  const score = floatAt(args, arg);
+  if (score === undefined) throw new CommandAborted(NOT_A_FLOAT);
+  return score;
 }
 
 function optionsError(options: number, restCount: number): string | undefined {
@@ -55,24 +58,75 @@ function optionsError(options: number, restCount: number): string | undefined {
   return undefined;
 }
 
-/** Runs ZADD on the key in argument 1. The members are every `step`-th argument, and end with the last one. */
-export function addMembers(call: Call, options: number, scores: readonly number[], step: number): void {
-  const set = openSortedSet(call, 1) ?? newSortedSet(call, 1);
-  const countBefore = set.count;
-  const firstMember = call.args.count - 1 - (scores.length - 1) * step;
-  let changed = 0;
-  let score: number | undefined;
-  for (let index = 0; index < scores.length; index += 1) {
-    const member = elementSpan(call, firstMember + index * step);
-    const old = set.score(member);
-    score = nextScore(options, old, scores[index] as number);
-    if (score === undefined || score === old) continue;
-    set.put(member, score);
-    changed += 1;
+/** One ZADD or GEOADD on the key in argument 1. As in Redis, all scores are parsed before the key is opened. */
+export class Addition {
+  /** From argument `first` on, each member has `width` arguments, and is the last of them. */
+  readonly first: number;
+  readonly width: number;
+  readonly #call: Call;
+  readonly #options: number;
+  readonly #parseScore: typeof scoreAt;
+  readonly #scores: number[] = [];
+  #added = 0;
+  #changed = 0;
+  #lastScore: number | undefined;
+
+  /** `parseScore` receives the index of a member's first argument. */
+  constructor(call: Call, options: number, first: number, width: number, parseScore: typeof scoreAt) {
+    this.first = first;
+    this.width = width;
+    this.#call = call;
+    this.#options = options;
+    this.#parseScore = parseScore;
   }
-  if (changed > 0) notifyChange(call, (options & INCR) === 0 ? 'zadd' : 'zincr', 1, set.collection);
-  if ((options & INCR) !== 0) replyScore(call.reply, score);
-  else call.reply.integer((options & CH) === 0 ? set.count - countBefore : changed);
+
+  /** It must be the last action of the command. */
+  run(): void {
+    const { args } = this.#call;
+    if (!areFew(args)) return runSteps(this.#call, this.#steps());
+    this.#parse(this.first, args.count);
+    const set = this.#open();
+    this.#put(set, this.first, args.count);
+    this.#finish(set);
+  }
+
+  *#steps(): Steps {
+    const { args } = this.#call;
+    yield* eachBatch(args, this, (first, end) => this.#parse(first, end));
+    const set = this.#open();
+    yield* eachBatch(args, this, (first, end) => this.#put(set, first, end));
+    this.#finish(set);
+  }
+
+  #parse(first: number, end: number): void {
+    for (let arg = first; arg < end; arg += this.width) this.#scores.push(this.#parseScore(this.#call, arg));
+  }
+
+  #open(): SortedSet {
+    return openSortedSet(this.#call, 1) ?? newSortedSet(this.#call, 1);
+  }
+
+  #put(set: SortedSet, first: number, end: number): void {
+    const { width } = this;
+    for (let arg = first; arg < end; arg += width) {
+      const member = elementSpan(this.#call, arg + width - 1);
+      const old = set.score(member);
+      const score = nextScore(this.#options, old, this.#scores[(arg - this.first) / width] as number);
+      this.#lastScore = score;
+      if (score === undefined || score === old) continue;
+      set.put(member, score);
+      this.#changed += 1;
+      if (old === undefined) this.#added += 1;
+    }
+  }
+
+  #finish({ collection }: SortedSet): void {
+    const call = this.#call;
+    const isIncrement = (this.#options & INCR) !== 0;
+    if (this.#changed > 0) notifyChange(call, isIncrement ? 'zincr' : 'zadd', 1, collection);
+    if (isIncrement) replyScore(call.reply, this.#lastScore);
+    else call.reply.integer((this.#options & CH) === 0 ? this.#added : this.#changed);
+  }
 }
 
 /** Returns `undefined` if an option forbids the change. */
@@ -109,6 +163,23 @@ const zincrby: Row = {
   run: (call) => parseAndAdd(call, INCR),
 };
 
+const REMOVALS: Batches<SortedSet> = {
+  first: 2,
+  width: 1,
+  run(call, first, end, set): number {
+    let removed = 0;
+    for (let arg = first; arg < end; arg += 1) if (set.delete(argSpan(call, arg))) removed += 1;
+    return removed;
+  },
+  finish(call, removed, set): void {
+    if (removed > 0) {
+      notify(call, 'zrem', 1);
+      deleteIfEmpty(call, 1, set.collection);
+    }
+    call.reply.integer(removed);
+  },
+};
+
 const zrem: Row = {
   name: 'zrem',
   writes: true,
@@ -120,14 +191,8 @@ const zrem: Row = {
   syntax: 'key member ...',
   run(call): void {
     const set = openSortedSet(call, 1);
-    if (set === undefined) return call.reply.integer(0);
-    let removed = 0;
-    for (let arg = 2; arg < call.args.count; arg += 1) if (set.delete(argSpan(call, arg))) removed += 1;
-    if (removed > 0) {
-      notify(call, 'zrem', 1);
-      deleteIfEmpty(call, 1, set.collection);
-    }
-    call.reply.integer(removed);
+    if (set === undefined) call.reply.integer(0);
+    else runBatches(call, REMOVALS, set);
   },
 };
 

@@ -8,6 +8,7 @@ import type { Call } from '../call.ts';
 import { argSpan, deleteIfEmpty, replySpan } from '../collection-access.ts';
 import { countAt } from '../lists/list-args.ts';
 import { notify } from '../pubsub/notify.ts';
+import { Pace } from '../slicing/pace.ts';
 import { type Steps, sliced } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { openSortedSet, removeRanks } from './access.ts';
@@ -72,10 +73,12 @@ function blockingPopRow(end: End): Row {
     flags: ['noscript', 'blocking', 'fast'],
     keySpecs: [{ flags: TAKES, last: -2 }],
     blocking: blocksOnKeys(SORTED_SET),
-    run(call): void {
+    ...sliced(function* (call) {
       const { args, reply } = call;
       timeoutAt(args, args.count - 1);
+      const pace = new Pace();
       for (let arg = 1; arg < args.count - 1; arg += 1) {
+        if (pace.endsStep(0)) yield;
         const set = openSortedSet(call, arg);
         if (set === undefined) continue;
         reply.array(3);
@@ -83,7 +86,7 @@ function blockingPopRow(end: End): Row {
         return popOne(call, arg, set, end, 'flat');
       }
       reply.nullArray();
-    },
+    }),
   };
 }
 
@@ -97,7 +100,9 @@ function* popFromFirst(call: Call, numkeysAt: number, timeoutArg?: number): Step
   const count = hasCount ? countAt(call, endArg + 2, 1, 'ERR count should be greater than 0') : 1;
   if (args.count !== endArg + (hasCount ? 3 : 1)) return reply.error(SYNTAX_ERROR);
   if (timeoutArg !== undefined) timeoutAt(args, timeoutArg);
+  const pace = new Pace();
   for (let arg = numkeysAt + 1; arg < endArg; arg += 1) {
+    if (pace.endsStep(0)) yield;
     const set = openSortedSet(call, arg);
     if (set === undefined) continue;
     reply.array(2);

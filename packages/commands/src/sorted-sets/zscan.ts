@@ -2,6 +2,7 @@
 import { EMPTY } from '@torc/collections/pages/span';
 import { replySpan } from '../collection-access.ts';
 import { COMPACT, ElementScan, SCAN_SYNTAX } from '../elements/element-scan.ts';
+import { sliced } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { lookUpSortedSet } from './access.ts';
 import { scoreText } from './scores.ts';
@@ -15,7 +16,7 @@ export const zscan: Row = {
   flags: ['readonly'],
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  run(call): void {
+  ...sliced(function* (call) {
     const scan = new ElementScan(call);
     const set = lookUpSortedSet(call, 1);
     if (set === undefined) return scan.replyEmpty();
@@ -33,10 +34,10 @@ export const zscan: Row = {
       call.reply.byteString(scoreText(current.score));
       return 2;
     };
-    scan.replyPage(
+    yield* scan.replyPage(
       members,
       write,
       () => set.count <= COMPACT.elements && current.member.length <= COMPACT.elementBytes,
     );
-  },
+  }),
 };

@@ -1,6 +1,8 @@
 /** ZCARD, ZSCORE, ZMSCORE, ZRANK and ZREVRANK. */
 import { COLLECTIONS, REDIS_8_COMMANDS } from '@torc/base/ports/transport';
+import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { SYNTAX_ERROR } from '../args.ts';
+import { type Batches, runBatches } from '../argument-batches.ts';
 import { argSpan } from '../collection-access.ts';
 import { wrongArity } from '../errors.ts';
 import type { Row } from '../table/row.ts';
@@ -29,6 +31,15 @@ const zscore: Row = {
   run: (call) => replyScore(call.reply, lookUpSortedSet(call, 1)?.score(argSpan(call, 2))),
 };
 
+const SCORES: Batches<SortedSet | undefined> = {
+  first: 2,
+  width: 1,
+  run(call, first, end, set): number {
+    for (let arg = first; arg < end; arg += 1) replyScore(call.reply, set?.score(argSpan(call, arg)));
+    return end - first;
+  },
+};
+
 const zmscore: Row = {
   ...READS_MEMBERS,
   name: 'zmscore',
@@ -37,10 +48,9 @@ const zmscore: Row = {
   complexity: 'O(log N) for each member',
   syntax: 'key member ...',
   run(call): void {
-    const { args, reply } = call;
     const set = lookUpSortedSet(call, 1);
-    reply.array(args.count - 2);
-    for (let arg = 2; arg < args.count; arg += 1) replyScore(reply, set?.score(argSpan(call, arg)));
+    call.reply.array(call.args.count - 2);
+    runBatches(call, SCORES, set);
   },
 };
 

@@ -5,7 +5,7 @@ import type { Span } from '@torc/collections/pages/span';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { openAnyCollection, requireFewSources } from '../collection-access.ts';
+import { openAnyCollection, openSources } from '../collection-access.ts';
 import { CommandAborted, WRONG_TYPE } from '../errors.ts';
 import { countLookup } from '../key-access.ts';
 import { countAt } from '../lists/list-args.ts';
@@ -36,10 +36,10 @@ interface Request extends Combination {
 }
 
 /** Opens the sources, and then parses the options: Redis reports errors in this order. */
-function parseRequest(call: Call, operation: Operation, form: Form): Request {
+function* parseRequest(call: Call, operation: Operation, form: Form): Steps<Request> {
   const { count } = call.args;
   const firstKey = form === 'store' ? 3 : 2;
-  const sources = openSources(call, firstKey, operation + form);
+  const sources = yield* lookUpSources(call, firstKey, operation + form);
   const isWeighed = operation !== 'zdiff' && form !== 'card';
   let weights: readonly number[] = [];
   let aggregate: Combination['aggregate'] | undefined = 'sum';
@@ -64,16 +64,15 @@ function parseRequest(call: Call, operation: Operation, form: Form): Request {
   return { inputs, aggregate, withScores, limit: limit === 0 ? Infinity : limit };
 }
 
-function openSources(call: Call, firstKey: number, name: string): (Source | undefined)[] {
+function lookUpSources(call: Call, firstKey: number, name: string): Steps<(Source | undefined)[]> {
   const count = call.int64(firstKey - 1);
   if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
   if (count < 1) throw new CommandAborted(`ERR at least 1 input key is needed for '${name}' command`);
   if (count > call.args.count - firstKey) throw new CommandAborted(SYNTAX_ERROR);
-  requireFewSources(Number(count));
-  return Array.from({ length: Number(count) }, (_, index) => {
-    const collection = openAnyCollection(call, firstKey + index);
+  return openSources(firstKey, firstKey + Number(count), (arg) => {
+    const collection = openAnyCollection(call, arg);
     const { live, type } = call.view;
-    countLookup(call, firstKey + index, live);
+    countLookup(call, arg, live);
     if (!live) return undefined;
     if (collection === undefined || (type !== SET && type !== SORTED_SET)) throw new CommandAborted(WRONG_TYPE);
     return type === SET ? sourceOfSet(collection) : new SortedSet(collection);
@@ -138,7 +137,7 @@ function readingRow(name: Operation): Row {
     keySpecs: [{ flags: ['RO', 'access'], countAt: 1 }],
     ...sliced(function* (call): Steps {
       const { reply } = call;
-      const request = parseRequest(call, name, '');
+      const request = yield* parseRequest(call, name, '');
       const result = new HeldResult();
       yield* combine(request, result);
       const members = yield* sorted(result.members, compareMembers);
@@ -167,7 +166,7 @@ function storingRow(operation: Operation): Row {
     flags: ['denyoom'],
     keySpecs: [{ flags: ['OW', 'update'] }, { flags: ['RO', 'access'], countAt: 2 }],
     ...sliced(function* (call): Steps {
-      const request = parseRequest(call, operation, 'store');
+      const request = yield* parseRequest(call, operation, 'store');
       yield* store(call, 1, name, (result) => combine(request, result));
     }),
   };
@@ -189,7 +188,7 @@ const zintercard: Row = {
         this.count += 1;
       },
     };
-    yield* intersection(parseRequest(call, 'zinter', 'card'), counter);
+    yield* intersection(yield* parseRequest(call, 'zinter', 'card'), counter);
     call.reply.integer(counter.count);
   }),
 };

@@ -54,13 +54,6 @@ export function idArg(args: CommandArgs, arg: number): StreamId {
   return parseId(args, arg) ?? abort(INVALID_ID);
 }
 
-/** Parses all remaining arguments. */
-export function idArgs(args: CommandArgs, first: number): StreamId[] {
-  const ids: StreamId[] = [];
-  for (let arg = first; arg < args.count; arg += 1) ids.push(idArg(args, arg));
-  return ids;
-}
-
 /** Returns the milliseconds of an argument of the form `ms-*`, or `undefined` for any other. */
 export function parseOpenId(args: CommandArgs, arg: number): Long | undefined {
   const start = args.starts[arg] as number;

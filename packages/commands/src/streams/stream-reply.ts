@@ -4,8 +4,8 @@ import { idAt, type Stream } from '@torc/collections/types/stream';
 import { EntryReader } from '@torc/collections/types/stream-entry';
 import type { StreamId } from '@torc/collections/types/stream-id';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { Pace } from '../slicing/pace.ts';
 import type { Steps } from '../slicing/sliced.ts';
-import { STEP_ENTRIES } from './stream-access.ts';
 
 /** Room for two safe integers and a dash. */
 const ID_TEXT = new Uint8Array(33);
@@ -55,11 +55,13 @@ export function* replyEntries(
   reply.array(count);
   if (count === 0) return;
   const cursor = stream.cursorAt(first);
+  const pace = new Pace();
   for (let written = 1; ; written += 1) {
-    replyEntry(reply, idAt(cursor), cursor.value());
+    const entry = cursor.value();
+    replyEntry(reply, idAt(cursor), entry);
     if (written === count) return;
     if (isReversed) cursor.previous();
     else cursor.next();
-    if (written % STEP_ENTRIES === 0) yield;
+    if (pace.endsStep(entry.length)) yield;
   }
 }

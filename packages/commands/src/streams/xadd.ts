@@ -4,6 +4,7 @@ import { Stream, STREAM_SHAPE } from '@torc/collections/types/stream';
 import { encodeEntry, entryBytes } from '@torc/collections/types/stream-entry';
 import { type Long, MAX_U64, StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
 import { type CommandArgs, SYNTAX_ERROR } from '../args.ts';
+import { type Batches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { elementSpan, newCollection, notifyChange } from '../collection-access.ts';
 import { wrongArity } from '../errors.ts';
@@ -12,7 +13,7 @@ import { runSteps, sliced, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { POLICY_SYNTAX } from './references.ts';
 import { NO_SUCH_KEY, openStream } from './stream-access.ts';
-import { abort, idArg, idArgs, isSymbol, longAt, parseOpenId } from './stream-args.ts';
+import { abort, idArg, isSymbol, longAt, parseOpenId } from './stream-args.ts';
 import { replyId } from './stream-reply.ts';
 import { hasPolicy, Trimming } from './trimming.ts';
 
@@ -104,6 +105,21 @@ const xtrim: Row = {
   }),
 };
 
+const DELETIONS: Batches<Stream> = {
+  first: 2,
+  width: 1,
+  run(call, first, end, stream): number {
+    let deleted = 0;
+    // An invalid ID aborts the command, which drops its earlier changes.
+    for (let arg = first; arg < end; arg += 1) if (stream.delete(idArg(call.args, arg))) deleted += 1;
+    return deleted;
+  },
+  finish(call, deleted): void {
+    if (deleted > 0) notify(call, 'xdel', 1);
+    call.reply.integer(deleted);
+  },
+};
+
 const xdel: Row = {
   name: 'xdel',
   since: '5.0.0',
@@ -115,11 +131,8 @@ const xdel: Row = {
   keySpecs: [{ flags: ['RW', 'delete'] }],
   run(call): void {
     const stream = openStream(call, 1);
-    if (stream === undefined) return call.reply.integer(0);
-    let deleted = 0;
-    for (const id of idArgs(call.args, 2)) if (stream.delete(id)) deleted += 1;
-    if (deleted > 0) notify(call, 'xdel', 1);
-    call.reply.integer(deleted);
+    if (stream === undefined) call.reply.integer(0);
+    else runBatches(call, DELETIONS, stream);
   },
 };
 

@@ -3,6 +3,7 @@ import type { Consumer, Pending, StreamGroup } from '@torc/collections/types/str
 import { addLong, type Long, type StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
 import { int64At, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
+import { Pace } from '../slicing/pace.ts';
 import { sliced, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { INT64_MAX } from '../values/int64.ts';
@@ -53,10 +54,12 @@ class Claims {
     const { reply } = this.#call;
     this.#consumer ??= seenConsumer(this.#call, this.#group, 1, 3, true);
     reply.array(this.ids.length);
-    for (const [index, id] of this.ids.entries()) {
+    const pace = new Pace();
+    for (const id of this.ids) {
+      const entry = this.isIdOnly ? undefined : this.#group.stream.get(id);
       if (this.isIdOnly) replyId(reply, id);
-      else replyEntry(reply, id, this.#group.stream.get(id));
-      if ((index + 1) % STEP_ENTRIES === 0) yield;
+      else replyEntry(reply, id, entry);
+      if (pace.endsStep(entry?.length ?? 0)) yield;
     }
   }
 }
@@ -85,6 +88,7 @@ function* claim(call: Call): Steps {
     const id = parseId(args, arg);
     if (id === undefined) break;
     ids.push(id);
+    if (ids.length % STEP_ENTRIES === 0) yield;
   }
   const { isForced, lastId } = parseClaimOptions(call, 5 + ids.length, claims);
   if (lastId.compare(group.lastDeliveredId) > 0) {
@@ -161,7 +165,10 @@ function* autoClaim(call: Call): Steps {
   replyId(reply, pending?.id ?? ZERO_ID);
   yield* claims.finish();
   reply.array(deleted.length);
-  for (const id of deleted) replyId(reply, id);
+  for (const [index, id] of deleted.entries()) {
+    replyId(reply, id);
+    if ((index + 1) % STEP_ENTRIES === 0) yield;
+  }
 }
 
 function parseAutoClaimOptions(call: Call): { limit: number; isIdOnly: boolean } {

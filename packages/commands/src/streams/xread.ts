@@ -7,6 +7,7 @@ import type { CommandArgs, Words } from '../args.ts';
 import { wordsOf } from '../blocking/blocking.ts';
 import type { Call } from '../call.ts';
 import { openAnyCollection } from '../collection-access.ts';
+import { Pace } from '../slicing/pace.ts';
 import { sliced, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { blocksOnStreams, limitOf } from './read-blocking.ts';
@@ -33,7 +34,9 @@ function* read(call: Call): Steps {
   const options = parseReadOptions(call.args, false);
   const { firstKey, keyCount } = options;
   const reply = new ReadReply(call, keyCount);
+  const pace = new Pace();
   for (let arg = firstKey; arg < firstKey + keyCount; arg += 1) {
+    if (pace.endsStep(0)) yield;
     // A waiting client keeps waiting if the key now has another type.
     const stream = call.isWoken ? openIfStream(call, arg) : lookUpStream(call, arg);
     const after = afterId(call, stream, arg + keyCount);

@@ -1,19 +1,21 @@
 /** XREADGROUP and XACK: deliver entries to the consumers of a group, and acknowledge them. */
 import { STREAM } from '@torc/base/record/value-type';
 import { idAt } from '@torc/collections/types/stream';
-import type { Consumer, StreamGroup } from '@torc/collections/types/stream-group';
+import type { Consumer, Ranks, StreamGroup } from '@torc/collections/types/stream-group';
 import { addLong, type StreamId } from '@torc/collections/types/stream-id';
 import { StreamProgress } from '@torc/collections/types/stream-progress';
 import { argText } from '../args.ts';
+import { type Batches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { readKey } from '../key-access.ts';
+import { Pace } from '../slicing/pace.ts';
 import { sliced, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { blocksOnStreams, limitOf } from './read-blocking.ts';
 import { parseReadOptions, type ReadOptions, streamKeys } from './read-options.ts';
 import { ReadReply } from './read-reply.ts';
-import { findGroup, lookUpStream, noKeyOrGroup, openStream, seenConsumer, STEP_ENTRIES } from './stream-access.ts';
-import { abort, idArg, idArgs, isSymbol } from './stream-args.ts';
+import { findGroup, lookUpStream, noKeyOrGroup, openStream, seenConsumer } from './stream-access.ts';
+import { abort, idArg, isSymbol } from './stream-args.ts';
 import { replyEntry } from './stream-reply.ts';
 
 interface Source {
@@ -37,10 +39,12 @@ const xreadgroup: Row = {
 
 function* read(call: Call): Steps {
   const options = parseReadOptions(call.args, true);
-  const sources = openSources(call, options);
+  const pace = new Pace();
+  const sources = yield* openSources(call, options, pace);
   const limit = limitOf(call, options);
   const reply = new ReadReply(call, sources.length);
   for (const [index, { group, after }] of sources.entries()) {
+    if (pace.endsStep(0)) yield;
     const { length } = group.stream;
     const first = after === undefined ? group.stream.countThrough(group.lastDeliveredId) : 0;
     const isEmpty = after === undefined && first === length;
@@ -48,14 +52,17 @@ function* read(call: Call): Steps {
     const consumer = seenConsumer(call, group, keyArg, options.groupArg + 1, isEmpty);
     if (isEmpty) continue;
     reply.addKey(keyArg);
-    if (after !== undefined) yield* redeliver(call, group, consumer, after, limit);
-    else yield* deliver(call, group, options.needsAck ? consumer : undefined, first, Math.min(length - first, limit));
+    if (after !== undefined) yield* redeliver(call, group, consumer, after, limit, pace);
+    else {
+      const owner = options.needsAck ? consumer : undefined;
+      yield* deliver(call, group, owner, { first, count: Math.min(length - first, limit) }, pace);
+    }
   }
   reply.finish();
 }
 
 /** Validates all keys and IDs. A key that is named twice is opened once. */
-function openSources(call: Call, { firstKey, keyCount, groupArg }: ReadOptions): Source[] {
+function* openSources(call: Call, { firstKey, keyCount, groupArg }: ReadOptions, pace: Pace): Steps<Source[]> {
   const { args } = call;
   const opened = keyCount > 1 ? new Map<string, StreamGroup>() : undefined;
   const sources: Source[] = [];
@@ -66,6 +73,7 @@ function openSources(call: Call, { firstKey, keyCount, groupArg }: ReadOptions):
     const idAtArg = arg + keyCount;
     for (const symbol of '$+') if (isSymbol(args, idAtArg, symbol)) abort(meaningless(symbol));
     sources.push({ group, after: isSymbol(args, idAtArg, '>') ? undefined : idArg(args, idAtArg) });
+    if (pace.endsStep(0)) yield;
   }
   return sources;
 }
@@ -84,8 +92,14 @@ function openGroup(call: Call, keyArg: number, groupArg: number): StreamGroup {
   return group ?? abort('NOGROUP the consumer group this client was blocked on no longer exists');
 }
 
-/** Writes `count` entries from rank `first` on, and makes them pending for `owner` if there is one. */
-function* deliver(call: Call, group: StreamGroup, owner: Consumer | undefined, first: number, count: number): Steps {
+/** Writes the entries with these ranks, and makes them pending for `owner` if there is one. */
+function* deliver(
+  call: Call,
+  group: StreamGroup,
+  owner: Consumer | undefined,
+  { first, count }: Ranks,
+  pace: Pace,
+): Steps {
   const { reply } = call;
   const progress = new StreamProgress(group.stream);
   const deliveredAtMs = call.node.wallMs();
@@ -93,11 +107,12 @@ function* deliver(call: Call, group: StreamGroup, owner: Consumer | undefined, f
   let cursor = group.stream.cursorAt(first);
   for (let done = 1; done <= count; done += 1) {
     const id = idAt(cursor);
-    replyEntry(reply, id, cursor.value());
+    const entry = cursor.value();
+    replyEntry(reply, id, entry);
     group.entriesRead = progress.afterReading(id, group);
     group.lastDeliveredId = id;
     if (owner !== undefined) group.setPending({ id, owner: owner.number, deliveredAtMs, deliveries: 1 });
-    if (done % STEP_ENTRIES === 0) {
+    if (pace.endsStep(entry.length)) {
       yield;
       cursor = group.stream.cursorAt(first + done);
     } else if (done < count) cursor.next();
@@ -112,6 +127,7 @@ function* redeliver(
   consumer: Consumer,
   after: StreamId,
   limit: number,
+  pace: Pace,
 ): Steps {
   const from = after.next();
   if (from === undefined) return reply.array(0);
@@ -124,7 +140,7 @@ function* redeliver(
     const entry = group.stream.get(id);
     replyEntry(reply, id, entry);
     if (entry !== undefined) group.setPending({ id, owner, deliveredAtMs, deliveries: addLong(deliveries, 1) });
-    if (done % STEP_ENTRIES === 0) yield;
+    if (pace.endsStep(entry?.length ?? 0)) yield;
   }
 }
 
@@ -132,6 +148,20 @@ function isReady(call: Call, arg: number): boolean {
   const group = findGroup(call, openStream(call, arg), parseReadOptions(call.args, true).groupArg);
   return group === undefined || group.stream.countThrough(group.lastDeliveredId) < group.stream.length;
 }
+
+const ACKNOWLEDGEMENTS: Batches<StreamGroup> = {
+  first: 3,
+  width: 1,
+  run(call, first, end, group): number {
+    let removed = 0;
+    // An invalid ID aborts the command, which drops its earlier changes.
+    for (let arg = first; arg < end; arg += 1) if (group.removePending(idArg(call.args, arg))) removed += 1;
+    return removed;
+  },
+  finish(call, removed): void {
+    call.reply.integer(removed);
+  },
+};
 
 const xack: Row = {
   name: 'xack',
@@ -144,10 +174,8 @@ const xack: Row = {
   keySpecs: [{ flags: ['RW', 'update'] }],
   run(call): void {
     const group = findGroup(call, lookUpStream(call, 1), 2);
-    if (group === undefined) return call.reply.integer(0);
-    let removed = 0;
-    for (const id of idArgs(call.args, 3)) if (group.removePending(id)) removed += 1;
-    call.reply.integer(removed);
+    if (group === undefined) call.reply.integer(0);
+    else runBatches(call, ACKNOWLEDGEMENTS, group);
   },
 };
 
