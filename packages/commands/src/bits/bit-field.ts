@@ -1,6 +1,9 @@
 /** The integers of BITFIELD: 1 to 64 bits (63 if unsigned) at any bit offset. Bigints keep them exact. */
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
+import { Pace } from '../slicing/pace.ts';
+import type { Steps } from '../slicing/sliced.ts';
 import { bitAt, bitOffset } from './bits.ts';
 
 export type Overflow = 'wrap' | 'sat' | 'fail';
@@ -18,11 +21,13 @@ const BAD_TYPE = 'ERR Invalid bitfield type. Use something like i16 u8. Note tha
 const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 
 /** Parses the operations from argument 2 on. A string result is an error reply. */
-export function parseSteps(call: Call, readsOnly: boolean): FieldStep[] | string {
+export function* parseSteps(call: Call, readsOnly: boolean): Steps<FieldStep[] | string> {
   const { count } = call.args;
   const steps: FieldStep[] = [];
   let overflow: Overflow = 'wrap';
+  const pace = new Pace();
   for (let at = 2; at < count; ) {
+    if (pace.endsStep(0)) yield;
     const left = count - at - 1;
     if (call.isWord(at, 'overflow') && left >= 1) {
       const found = (['wrap', 'sat', 'fail'] as const).find((word) => call.isWord(at + 1, word));
@@ -66,29 +71,32 @@ export function bytesWritten(steps: readonly FieldStep[]): number {
   return bytes;
 }
 
-export interface FieldAnswers {
-  /** The result of each step; `undefined` if the step failed with an overflow. */
-  readonly answers: readonly (bigint | undefined)[];
-  /** Whether any step changed the value. */
-  readonly isChanged: boolean;
+/**
+ * Applies the steps to `bytes` in order, and writes the result of each, or a null after an overflow. Returns whether any
+ * step changed the value.
+ */
+export function* applySteps(reply: ReplyBuffer, bytes: Uint8Array, steps: readonly FieldStep[]): Steps<boolean> {
+  let isChanged = false;
+  const pace = new Pace();
+  reply.array(steps.length);
+  for (const step of steps) {
+    const before = readField(bytes, step);
+    const after = step.kind === 'get' ? before : fit(wantedValue(before, step), step);
+    if (after === undefined) reply.null();
+    else reply.int64(step.kind === 'incrby' ? after : before);
+    if (after !== undefined && after !== before) {
+      writeField(bytes, step, after);
+      isChanged = true;
+    }
+    if (pace.endsStep(0)) yield;
+  }
+  return isChanged;
 }
 
-/** Applies the steps to `bytes` in order. */
-export function runSteps(bytes: Uint8Array, steps: readonly FieldStep[]): FieldAnswers {
-  let isChanged = false;
-  const answers = steps.map((step) => {
-    const before = readField(bytes, step);
-    if (step.kind === 'get') return before;
-    // As in Redis, the operand of an unsigned SET is read as an unsigned 64-bit integer.
-    const given = step.signed ? step.value : BigInt.asUintN(64, step.value);
-    const wanted = step.kind === 'set' ? given : before + step.value;
-    const fitted = fit(wanted, step);
-    if (fitted === undefined) return undefined;
-    writeField(bytes, step, fitted);
-    if (readField(bytes, step) !== before) isChanged = true;
-    return step.kind === 'set' ? before : fitted;
-  });
-  return { answers, isChanged };
+function wantedValue(before: bigint, { kind, signed, value }: FieldStep): bigint {
+  if (kind === 'incrby') return before + value;
+  // As in Redis, the operand of an unsigned SET is read as an unsigned 64-bit integer.
+  return signed ? value : BigInt.asUintN(64, value);
 }
 
 function readField(bytes: Uint8Array, { signed, width, offset }: FieldStep): bigint {

@@ -2,11 +2,12 @@
 import { READ, WRITE } from '../acl/user.ts';
 import { type CommandArgs, isWord } from '../args.ts';
 import type { Call } from '../call.ts';
-import { lookUpValue } from '../key-access.ts';
+import { copyValue, countLookup, readString } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { paddedCopy, readLength, rewrite } from '../values/rewrite.ts';
-import { bytesWritten, parseSteps, runSteps } from './bit-field.ts';
+import { applySteps, bytesWritten, parseSteps } from './bit-field.ts';
 
 const bitfield: Row = {
   name: 'bitfield',
@@ -23,26 +24,26 @@ const bitfield: Row = {
   syntax:
     'key [<GET encoding offset:integer | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset:integer value:integer | INCRBY encoding offset:integer increment:integer>> ...]',
   keyAccess: bitfieldAccess,
-  run: (call) => runFields(call, false),
+  ...sliced((call) => runFields(call, false)),
 };
 
-function runFields(call: Call, isReadOnly: boolean): void {
+function* runFields(call: Call, isReadOnly: boolean): Steps {
   const { reply } = call;
-  const steps = parseSteps(call, isReadOnly);
+  const steps = yield* parseSteps(call, isReadOnly);
   if (typeof steps === 'string') return reply.error(steps);
   const length = bytesWritten(steps);
-  const before = length === 0 ? 0 : readLength(call);
-  const value = length === 0 ? (lookUpValue(call, 1) ?? new Uint8Array(0)) : paddedCopy(call, Math.max(before, length));
-  const { answers, isChanged } = runSteps(value, steps);
-  if (isChanged || length > before) {
-    rewrite(call, value);
-    notify(call, 'setbit', 1);
+  if (length === 0) {
+    const stored = copyValue(call, 1);
+    yield* applySteps(reply, stored ?? new Uint8Array(0), steps);
+    // The lookup is counted last, because the command may be started again at a yield.
+    return countLookup(call, 1, stored !== undefined);
   }
-  reply.array(answers.length);
-  for (const answer of answers) {
-    if (answer === undefined) reply.null();
-    else reply.int64(answer);
-  }
+  const before = readLength(call);
+  const value = paddedCopy(call, Math.max(before, length));
+  if (!(yield* applySteps(reply, value, steps)) && length <= before) return;
+  readString(call, 1);
+  rewrite(call, value);
+  notify(call, 'setbit', 1);
 }
 
 const bitfieldRo: Row = {
@@ -52,7 +53,7 @@ const bitfieldRo: Row = {
   since: '6.0.0',
   summary: 'Reads integers of any width in a value.',
   syntax: 'key [{GET encoding offset:integer} ...]',
-  run: (call) => runFields(call, true),
+  ...sliced((call) => runFields(call, true)),
 };
 
 /**

@@ -1,10 +1,17 @@
 /** BITOP AND|OR|XOR|NOT destination key [key …]. */
 import { SYNTAX_ERROR } from '../args.ts';
-import { lookUpValue, removeKey, writeKey } from '../key-access.ts';
+import type { Call } from '../call.ts';
+import { lookUpString, removeKey, writeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
+import { Pace } from '../slicing/pace.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 
 const OPERATIONS = ['and', 'or', 'xor', 'not'] as const;
+type Operation = (typeof OPERATIONS)[number];
+
+/** The number of bytes that are combined between two yields. */
+const STEP_BYTES: number = 64 * 1024;
 
 const NOTHING = new Uint8Array(0);
 
@@ -20,16 +27,14 @@ export const bitop: Row = {
   summary: 'Combines values bit by bit into another key and returns its length.',
   complexity: 'O(N)',
   syntax: '<AND | OR | XOR | NOT> destkey:key key ...',
-  run(call): void {
+  ...sliced(function* (call) {
     const { args, next, reply } = call;
     const operation = OPERATIONS.find((word) => call.isWord(1, word));
     if (operation === undefined) return reply.error(SYNTAX_ERROR);
     if (operation === 'not' && args.count !== 4) {
       return reply.error('ERR BITOP NOT must be called with a single source key.');
     }
-    const sources: Uint8Array[] = [];
-    for (let at = 3; at < args.count; at += 1) sources.push(lookUpValue(call, at) ?? NOTHING);
-    const result = combined(operation, sources);
+    const result = yield* combineSources(call, operation);
     if (result.length === 0) {
       if (removeKey(call, 2)) notify(call, 'del', 2);
     } else {
@@ -39,21 +44,47 @@ export const bitop: Row = {
       notify(call, 'set', 2);
     }
     reply.integer(result.length);
-  },
+  }),
 };
 
-/** Shorter sources are padded with zeros to the length of the longest. */
-function combined(operation: (typeof OPERATIONS)[number], sources: readonly Uint8Array[]): Uint8Array {
-  const result = new Uint8Array(Math.max(...sources.map(({ length }) => length)));
-  for (let at = 0; at < result.length; at += 1) {
-    let byte = sources[0]?.[at] ?? 0;
-    for (let i = 1; i < sources.length; i += 1) {
-      const other = sources[i]?.[at] ?? 0;
-      if (operation === 'and') byte &= other;
-      else if (operation === 'or') byte |= other;
-      else byte ^= other;
-    }
-    result[at] = operation === 'not' ? ~byte : byte;
+/** Shorter sources are padded with zeros to the length of the longest. At most two values are in memory at a time. */
+function* combineSources(call: Call, operation: Operation): Steps<Uint8Array> {
+  let result = copySource(call, 3);
+  let { length } = result;
+  if (operation === 'not') yield* combine(operation, result, result);
+  const pace = new Pace();
+  for (let arg = 4; arg < call.args.count; arg += 1) {
+    const source = copySource(call, arg);
+    const [shorter, longer] = source.length < result.length ? [source, result] : [result, source];
+    length = Math.max(length, source.length);
+    // Beyond the shorter value, AND yields zeros, and the other operations yield the longer value.
+    result = operation === 'and' ? shorter : longer;
+    yield* combine(operation, result, operation === 'and' ? longer : shorter);
+    if (pace.endsStep(source.length)) yield;
   }
-  return result;
+  if (result.length === length) return result;
+  const padded = new Uint8Array(length);
+  padded.set(result);
+  return padded;
+}
+
+function copySource(call: Call, arg: number): Uint8Array {
+  const { view } = call;
+  return lookUpString(call, arg) ? new Uint8Array(view.bytes.subarray(view.valueStart, view.valueEnd)) : NOTHING;
+}
+
+/** Changes `into`, as far as both values reach. */
+function* combine(operation: Operation, into: Uint8Array, other: Uint8Array): Steps {
+  const length = Math.min(into.length, other.length);
+  for (let start = 0; start < length; start += STEP_BYTES) {
+    if (start > 0) yield;
+    combineRange(operation, into, other, start, Math.min(length, start + STEP_BYTES));
+  }
+}
+
+function combineRange(operation: Operation, into: Uint8Array, other: Uint8Array, start: number, end: number): void {
+  if (operation === 'and') for (let at = start; at < end; at += 1) (into[at] as number) &= other[at] as number;
+  else if (operation === 'or') for (let at = start; at < end; at += 1) (into[at] as number) |= other[at] as number;
+  else if (operation === 'xor') for (let at = start; at < end; at += 1) (into[at] as number) ^= other[at] as number;
+  else for (let at = start; at < end; at += 1) into[at] = ~(other[at] as number);
 }

@@ -1,9 +1,12 @@
 /** PFADD, PFCOUNT and PFMERGE. Unlike in Redis, PFCOUNT does not cache its result in the value, so it never writes. */
 import { COLLECTIONS } from '@torc/base/ports/transport';
-import type { CommandArgs } from '../args.ts';
+import { argBytes, type CommandArgs } from '../args.ts';
+import { areFew } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { lookUpString, readString } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
+import { Pace } from '../slicing/pace.ts';
+import { runSteps, sliced, type Steps } from '../slicing/sliced.ts';
 import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
 import { INT64_MIN } from '../values/int64.ts';
 import { rewrite } from '../values/rewrite.ts';
@@ -19,7 +22,7 @@ import {
 } from './encoding.ts';
 import { estimate, observationOf, REGISTER_COUNT, REGISTER_VALUES } from './registers.ts';
 
-/** All commands share these decoded registers. */
+/** All commands share these decoded registers, so none may keep them across a yield. */
 const REGISTERS = new Uint8Array(REGISTER_COUNT);
 
 /** Returns the value that was just read, without copying it. It is valid until the next read. */
@@ -29,32 +32,108 @@ function viewedValue({ view }: Call): Uint8Array {
   return value;
 }
 
-/** Calls `offer` with the register and the value of each of PFADD's elements. */
-function observe({ bytes, starts, ends, count }: CommandArgs, offer: (index: number, register: number) => void): void {
-  for (let arg = 2; arg < count; arg += 1) {
-    const observation = observationOf(bytes, starts[arg] as number, ends[arg] as number);
-    offer(Math.floor(observation / REGISTER_VALUES), observation % REGISTER_VALUES);
+/** Calls `offer` with each register that PFADD's elements select, and a value for it. */
+type Observations = (offer: (index: number, register: number) => void) => void;
+
+function observe({ bytes, starts, ends }: CommandArgs, arg: number, offer: Parameters<Observations>[0]): void {
+  const observation = observationOf(bytes, starts[arg] as number, ends[arg] as number);
+  offer(Math.floor(observation / REGISTER_VALUES), observation % REGISTER_VALUES);
+}
+
+function addFew(call: Call): void {
+  add(call, (offer) => {
+    for (let arg = 2; arg < call.args.count; arg += 1) observe(call.args, arg, offer);
+  });
+}
+
+/** Collects the elements in registers of its own, so that it reads the key only after its last yield. */
+function* addMany(call: Call): Steps {
+  const { args } = call;
+  const observed = new Uint8Array(REGISTER_COUNT);
+  const collect = (index: number, register: number): boolean => raise(observed, index, register);
+  const pace = new Pace();
+  for (let arg = 2; arg < args.count; arg += 1) {
+    observe(args, arg, collect);
+    if (pace.endsStep(argBytes(args, arg))) yield;
   }
+  add(call, (offer) => {
+    for (let index = 0; index < REGISTER_COUNT; index += 1)
+      if (observed[index] !== 0) offer(index, observed[index] as number);
+  });
+}
+
+function add(call: Call, observations: Observations): void {
+  const stored = readString(call, 1) ? viewedValue(call) : undefined;
+  const value =
+    stored !== undefined && isDense(stored)
+      ? addToDense(observations, stored)
+      : addToSparse(call.args, observations, stored);
+  if (value === undefined) return call.reply.integer(0);
+  rewrite(call, value);
+  notify(call, 'pfadd', 1);
+  call.reply.integer(1);
 }
 
 /** Like the next function, returns the new value, or `undefined` if no register has changed. */
-function addToDense(args: CommandArgs, stored: Uint8Array): Uint8Array | undefined {
+function addToDense(observations: Observations, stored: Uint8Array): Uint8Array | undefined {
   let changed: Uint8Array | undefined;
-  observe(args, (index, register) => {
+  observations((index, register) => {
     if (denseRegister(changed ?? stored, index) >= register) return;
     setDenseRegister((changed ??= new Uint8Array(stored)), index, register);
   });
   return changed;
 }
 
-function addToSparse(args: CommandArgs, stored: Uint8Array | undefined): Uint8Array | undefined {
+function addToSparse(
+  args: CommandArgs,
+  observations: Observations,
+  stored: Uint8Array | undefined,
+): Uint8Array | undefined {
   REGISTERS.fill(0);
   if (stored !== undefined && args.count > 2) mergeInto(REGISTERS, stored);
   let isChanged = stored === undefined;
-  observe(args, (index, register) => {
+  observations((index, register) => {
     if (raise(REGISTERS, index, register)) isChanged = true;
   });
   return isChanged ? encode(REGISTERS, true) : undefined;
+}
+
+/** Merges the values of all keys into `registers`, and returns whether any of them is dense. */
+function* mergeKeys(call: Call, registers: Uint8Array): Steps<boolean> {
+  let hasDense = false;
+  const pace = new Pace();
+  for (let arg = 1; arg < call.args.count; arg += 1) {
+    const isFound = lookUpString(call, arg);
+    if (isFound) {
+      const value = viewedValue(call);
+      hasDense ||= isDense(value);
+      mergeInto(registers, value);
+    }
+    // A value has thousands of registers, so each is a step.
+    if (isFound || pace.endsStep(0)) yield;
+  }
+  return hasDense;
+}
+
+function countOne(call: Call): void {
+  if (!lookUpString(call, 1)) return call.reply.integer(0);
+  const value = viewedValue(call);
+  const cached = cachedCount(value);
+  if (cached !== undefined) return call.reply.int64(cached);
+  mergeInto(REGISTERS.fill(0), value);
+  replyEstimate(call, REGISTERS);
+}
+
+function* countUnion(call: Call): Steps {
+  const registers = new Uint8Array(REGISTER_COUNT);
+  yield* mergeKeys(call, registers);
+  replyEstimate(call, registers);
+}
+
+/** Only a forged value has an estimate beyond 64 bits. Redis then answers with the lowest integer. */
+function replyEstimate({ reply }: Call, registers: Uint8Array): void {
+  const count = estimate(registers);
+  reply.int64(count < 2 ** 63 ? BigInt(count) : INT64_MIN);
 }
 
 const pfadd: Row = {
@@ -68,15 +147,7 @@ const pfadd: Row = {
   keySpecs: [{ flags: ['RW', 'insert'] }],
   needsFeature: COLLECTIONS,
   replyIfChanged: ONE_REPLY,
-  run(call): void {
-    const stored = readString(call, 1) ? viewedValue(call) : undefined;
-    const value =
-      stored !== undefined && isDense(stored) ? addToDense(call.args, stored) : addToSparse(call.args, stored);
-    if (value === undefined) return call.reply.integer(0);
-    rewrite(call, value);
-    notify(call, 'pfadd', 1);
-    call.reply.integer(1);
-  },
+  run: (call) => (areFew(call.args) ? addFew(call) : runSteps(call, addMany(call))),
 };
 
 const pfcount: Row = {
@@ -88,20 +159,7 @@ const pfcount: Row = {
   flags: ['readonly'],
   keySpecs: [{ flags: ['RW', 'access'], last: -1, notes: 'RW as in Redis, which caches the count in the value' }],
   needsFeature: COLLECTIONS,
-  run(call): void {
-    const { args, reply } = call;
-    REGISTERS.fill(0);
-    for (let arg = 1; arg < args.count; arg += 1) {
-      if (!lookUpString(call, arg)) continue;
-      const value = viewedValue(call);
-      const cached = args.count === 2 ? cachedCount(value) : undefined;
-      if (cached !== undefined) return reply.int64(cached);
-      mergeInto(REGISTERS, value);
-    }
-    // Only a forged value has an estimate beyond 64 bits. Redis then answers with the lowest integer.
-    const count = estimate(REGISTERS);
-    reply.int64(count < 2 ** 63 ? BigInt(count) : INT64_MIN);
-  },
+  run: (call) => (call.args.count === 2 ? countOne(call) : runSteps(call, countUnion(call))),
 };
 
 const pfmerge: Row = {
@@ -115,20 +173,14 @@ const pfmerge: Row = {
   keySpecs: [{ flags: ['RW', 'access', 'insert'] }, { flags: ['RO', 'access'], first: 2, last: -1 }],
   needsFeature: COLLECTIONS,
   replyIfChanged: OK_REPLY,
-  run(call): void {
-    let maySparse = true;
-    REGISTERS.fill(0);
-    for (let arg = 1; arg < call.args.count; arg += 1) {
-      if (!lookUpString(call, arg)) continue;
-      const value = viewedValue(call);
-      maySparse &&= !isDense(value);
-      mergeInto(REGISTERS, value);
-    }
+  ...sliced(function* (call) {
+    const registers = new Uint8Array(REGISTER_COUNT);
+    const hasDense = yield* mergeKeys(call, registers);
     readString(call, 1);
-    rewrite(call, encode(REGISTERS, maySparse));
+    rewrite(call, encode(registers, !hasDense));
     notify(call, 'pfadd', 1);
     call.reply.ok();
-  },
+  }),
 };
 
 export const HYPERLOGLOG_ROWS: readonly Row[] = [pfadd, pfcount, pfmerge];

@@ -1,8 +1,33 @@
 /** DEL, UNLINK, EXISTS, TOUCH and TYPE. */
 import { TYPE_NAMES } from '@torc/base/record/value-type';
+import { type Batches, runBatches } from '../argument-batches.ts';
+import type { Call } from '../call.ts';
 import { lookUpKey, removeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import { ONE_REPLY, type Row } from '../table/row.ts';
+
+const DELETIONS: Batches = { first: 1, width: 1, run: deleteKeys, finish: replyCount };
+const LOOKUPS: Batches = { first: 1, width: 1, run: countKeys, finish: replyCount };
+
+function deleteKeys(call: Call, first: number, end: number): number {
+  let removed = 0;
+  for (let at = first; at < end; at += 1) {
+    if (!removeKey(call, at)) continue;
+    removed += 1;
+    notify(call, 'del', at);
+  }
+  return removed;
+}
+
+function countKeys(call: Call, first: number, end: number): number {
+  let found = 0;
+  for (let at = first; at < end; at += 1) if (lookUpKey(call, at)) found += 1;
+  return found;
+}
+
+function replyCount({ reply }: Call, count: number): void {
+  reply.integer(count);
+}
 
 const del: Row = {
   name: 'del',
@@ -17,15 +42,7 @@ const del: Row = {
   isSeparable: true,
   acrossSlots: 'sum',
   replyIfChanged: (args) => (args.count === 2 ? ONE_REPLY : undefined),
-  run(call): void {
-    let removed = 0;
-    for (let at = 1; at < call.args.count; at += 1) {
-      if (!removeKey(call, at)) continue;
-      removed += 1;
-      notify(call, 'del', at);
-    }
-    call.reply.integer(removed);
-  },
+  run: (call) => runBatches(call, DELETIONS, undefined),
 };
 
 const unlink: Row = {
@@ -47,11 +64,7 @@ const exists: Row = {
   complexity: 'O(N)',
   syntax: 'key ...',
   acrossSlots: 'sum',
-  run(call): void {
-    let found = 0;
-    for (let at = 1; at < call.args.count; at += 1) if (lookUpKey(call, at)) found += 1;
-    call.reply.integer(found);
-  },
+  run: (call) => runBatches(call, LOOKUPS, undefined),
 };
 
 const touch: Row = {

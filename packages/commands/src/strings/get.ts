@@ -3,6 +3,7 @@ import { CONDITIONS } from '@torc/base/ports/transport';
 import { STRING } from '@torc/base/record/value-type';
 import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';
+import { type Batches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import {
   copyValue,
@@ -129,7 +130,7 @@ const digest: Row = {
 const ELEMENT_BYTES = 24;
 
 /**
- * When MGET first reads a value of at least this size, it checks the size of its whole reply before copying more
+ * When MGET first reads a value of at least this size, it checks the size of the whole batch before copying more
  * values.
  */
 const LARGE_BYTES = 64 * 1024;
@@ -145,29 +146,36 @@ const mget: Row = {
   syntax: 'key ...',
   acrossSlots: 'list',
   run(call): void {
-    const { args, reply, view } = call;
-    reply.array(args.count - 1);
-    let isSized = false;
-    for (let at = 1; at < args.count; at += 1) {
-      if (!lookUpKey(call, at) || view.type !== STRING) {
-        reply.null();
-        continue;
-      }
-      if (!isSized && view.valueEnd - view.valueStart >= LARGE_BYTES) {
-        isSized = true;
-        reply.reserveValues(sizeFrom(call, at));
-        readKey(call, at);
-      }
-      reply.bulk(view.bytes, view.valueStart, view.valueEnd);
-    }
+    call.reply.array(call.args.count - 1);
+    runBatches(call, VALUES, undefined);
   },
 };
 
-/** Estimates the reply size for the values of the keys in the arguments from index `first` on. */
-function sizeFrom(call: Call, first: number): number {
-  const { args, view } = call;
+const VALUES: Batches = { first: 1, width: 1, run: replyValues };
+
+function replyValues(call: Call, first: number, end: number): number {
+  const { reply, view } = call;
+  let isSized = false;
+  for (let at = first; at < end; at += 1) {
+    if (!lookUpKey(call, at) || view.type !== STRING) {
+      reply.null();
+      continue;
+    }
+    if (!isSized && view.valueEnd - view.valueStart >= LARGE_BYTES) {
+      isSized = true;
+      reply.reserveValues(sizeOf(call, at, end));
+      readKey(call, at);
+    }
+    reply.bulk(view.bytes, view.valueStart, view.valueEnd);
+  }
+  return end - first;
+}
+
+/** Estimates the reply size for the values of the keys in the arguments from `first` up to `end`. */
+function sizeOf(call: Call, first: number, end: number): number {
+  const { view } = call;
   let bytes = 0;
-  for (let at = first; at < args.count && bytes <= MAX_REPLY_BYTES; at += 1) {
+  for (let at = first; at < end && bytes <= MAX_REPLY_BYTES; at += 1) {
     bytes += ELEMENT_BYTES;
     if (readKey(call, at) && view.type === STRING) bytes += view.valueEnd - view.valueStart;
   }

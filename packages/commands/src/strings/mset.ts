@@ -3,11 +3,14 @@
  * keys.
  */
 import { CONDITIONS } from '@torc/base/ports/transport';
-import { type CommandArgs, hasWord, int64At, SYNTAX_ERROR } from '../args.ts';
+import { argBytes, type CommandArgs, hasWord, int64At, SYNTAX_ERROR } from '../args.ts';
+import { type Batches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { wrongArity } from '../errors.ts';
 import { readKey, requireSizes, writeArg } from '../key-access.ts';
 import { notify, notifySet } from '../pubsub/notify.ts';
+import { Pace } from '../slicing/pace.ts';
+import { sliced, type Steps } from '../slicing/sliced.ts';
 import { ONE_REPLY, type Row } from '../table/row.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
 import { StringOptions } from './string-options.ts';
@@ -27,22 +30,34 @@ const mset: Row = {
   checkParts: requirePairSizes,
   run(call): void {
     if (call.args.count % 2 === 0) return call.reply.error(wrongArity(mset));
-    writePairs(call);
-    call.reply.ok();
+    runBatches(call, PAIRS, undefined);
   },
 };
 
-function writePairs(call: Call): void {
-  for (let at = 1; at < call.args.count; at += 2) {
+const PAIRS: Batches = { first: 1, width: 2, run: writePairs, finish: ({ reply }) => reply.ok() };
+
+function writePairs(call: Call, first: number, end: number): number {
+  for (let at = first; at < end; at += 2) {
     writeArg(call, at, at + 1);
     notify(call, 'set', at);
   }
+  return (end - first) / 2;
+}
+
+/** Whether the keys of the pairs from `first` up to `end` all have a value if `isPresent`, and else all have none. */
+function* areAll(call: Call, first: number, end: number, isPresent: boolean): Steps<boolean> {
+  const pace = new Pace();
+  for (let at = first; at < end; at += 2) {
+    if (readKey(call, at) !== isPresent) return false;
+    if (pace.endsStep(argBytes(call.args, at))) yield;
+  }
+  return true;
 }
 
 function requirePairSizes(call: Call): void {
   const { args } = call;
   for (let at = 1; at < args.count; at += 2) {
-    requireSizes(call, at, (args.ends[at + 1] as number) - (args.starts[at + 1] as number));
+    requireSizes(call, at, argBytes(args, at + 1));
   }
 }
 
@@ -55,16 +70,20 @@ const msetnx: Row = {
   isBlind: false,
   acrossSlots: undefined,
   replyIfChanged: ONE_REPLY,
-  run(call): void {
+  ...sliced(function* (call) {
     const { args, reply } = call;
     if (args.count % 2 === 0) return reply.error(wrongArity(msetnx));
-    for (let at = 1; at < args.count; at += 2) if (readKey(call, at)) return reply.integer(0);
-    writePairs(call);
+    if (!(yield* areAll(call, 1, args.count, false))) return reply.integer(0);
+    const pace = new Pace();
+    for (let at = 1; at < args.count; at += 2) {
+      writePairs(call, at, at + 2);
+      if (pace.endsStep(argBytes(args, at + 1))) yield;
+    }
     reply.integer(1);
-  },
+  }),
 };
 
-/** One parser for MSETEX's options is shared by all calls. This is safe because each call uses it synchronously. */
+/** One parser for MSETEX's options is shared by all calls. This is safe because none uses it after a yield. */
 const options = new StringOptions();
 
 const MAX_NUMKEYS = 2 ** 31 - 1;
@@ -85,7 +104,7 @@ const msetex: Row = {
   isHintable: ignoresStoredValues,
   isSeparable: ignoresStoredValues,
   replyIfChanged: ONE_REPLY,
-  run(call): void {
+  ...sliced(function* (call) {
     const { args, reply, view } = call;
     const end = endOfPairs(args);
     if (end === undefined) return reply.error('ERR invalid numkeys value');
@@ -94,15 +113,15 @@ const msetex: Row = {
     const expiresAtMs = options.expiresAtMs(call, 'msetex');
     if (typeof expiresAtMs === 'string') return reply.error(expiresAtMs);
     const { condition, keepsExpiry } = options;
-    if (condition !== undefined) {
-      for (let at = 2; at < end; at += 2) if (readKey(call, at) !== (condition === 'present')) return reply.integer(0);
-    }
+    if (condition !== undefined && !(yield* areAll(call, 2, end, condition === 'present'))) return reply.integer(0);
+    const pace = new Pace();
     for (let at = 2; at < end; at += 2) {
       writeArg(call, at, at + 1, keepsExpiry && readKey(call, at) ? keyExpiryOf(view) : expiresAtMs);
       notifySet(call, at, expiresAtMs);
+      if (pace.endsStep(argBytes(args, at + 1))) yield;
     }
     reply.integer(1);
-  },
+  }),
 };
 
 /** Returns the index at which MSETEX's options begin according to `numkeys`, or `undefined` if that is invalid. */
