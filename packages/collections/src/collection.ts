@@ -79,8 +79,8 @@ export class Collection {
       cursor.seekRank(first);
       const subtree = detaches ? cursor.detach(left) : undefined;
       if (subtree !== undefined) this.#pushDetached({ ...subtree, treeIndex });
-      else onRemove?.(cursor.key());
-      left -= subtree?.count ?? cursor.remove(onRemove === undefined ? left : 1);
+      // Removing entries singly would refill the leaf from its neighbour, so no subtree would ever start at `first`.
+      left -= subtree?.count ?? cursor.remove(left, onRemove);
     }
     const { identity, store } = this.head;
     if (detaches && identity !== undefined) store.detached?.(identity);

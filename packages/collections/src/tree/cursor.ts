@@ -133,10 +133,18 @@ export class Cursor {
     replaceValue(this.#path, this.#depth, value);
   }
 
-  /** Removes up to `maxCount` entries from the position on, as far as they lie in one leaf. Returns their number. */
-  remove(maxCount = 1): number {
+  /**
+   * Removes up to `maxCount` entries from the position on, as far as they lie in one leaf. Returns their number.
+   * `onRemove` is first called with each of their keys, and must not edit this tree.
+   */
+  remove(maxCount = 1, onRemove?: (key: Span) => void): number {
     const leaf = this.#atEntry();
     const count = Math.min(maxCount, leaf.slotCount - leaf.index);
+    for (let index = leaf.index; onRemove !== undefined && index < leaf.index + count; index += 1) {
+      onRemove(keyOf(leaf, index, leaf.bodyAt(index)));
+      // The callback may have moved the root within the head.
+      this.#current();
+    }
     freeOverflows(leaf, leaf.index, leaf.index + count);
     // A leaf at an end of the tree is usually being drained, as in a queue, so merging it would be wasted work.
     removeSlots(this.#path, this.#depth, count, count === maxCount && !this.#isAtEdge(count));
