@@ -1,5 +1,6 @@
 /** KEYS, DBSIZE and RANDOMKEY: commands about all keys of a database. */
 import { Glob } from '@torc/base/glob';
+import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { answerError } from '../render.ts';
 import type { Row } from '../table/row.ts';
 import { deferred, eachKey, LAST_POSITION } from './walk.ts';
@@ -19,17 +20,24 @@ const keys: Row = {
   syntax: 'pattern:pattern',
   ...deferred(async (call) => {
     const glob = new Glob(call.copy(1));
-    const found: Uint8Array[] = [];
-    let foundBytes = 0;
-    const isTooMuch = (): boolean => found.length > MAX_KEYS || foundBytes > MAX_BYTES;
+    // The keys are encoded as they are found, so that the last turn only copies bytes.
+    const found = new ReplyBuffer();
+    let [count, foundBytes] = [0, 0];
+    const isTooMuch = (): boolean => count > MAX_KEYS || foundBytes > MAX_BYTES;
     const failed = await eachKey(call, {}, (bytes, start, end) => {
       if (!glob.isAll && !glob.matches(bytes, start, end)) return false;
-      found.push(bytes.slice(start, end));
+      count += 1;
       foundBytes += end - start;
+      if (!isTooMuch()) found.bulk(bytes, start, end);
       return isTooMuch();
     });
     if (isTooMuch()) return answerError(`ERR more than ${MAX_KEYS} keys or ${MAX_BYTES} bytes match: use SCAN`);
-    return failed ?? ((reply) => reply.value(found));
+    if (failed !== undefined) return failed;
+    return (reply) => {
+      reply.array(count);
+      reply.reserveValues(found.end);
+      reply.append(found);
+    };
   }),
 };
 

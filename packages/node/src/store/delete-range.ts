@@ -12,6 +12,9 @@ import { NextVersion, ReadView } from './views.ts';
 
 const PAGE_KEYS = 256;
 
+/** Records between yields to the event loop. Loading a page does not yield if its keys are in memory. */
+const PAUSE_EVERY = 1024;
+
 type Parts = Pick<NodeParts, 'clock' | 'engine' | 'expirer' | 'recordStore'>;
 
 /**
@@ -25,7 +28,13 @@ export async function deleteRange(parts: Parts, range: KeyRange, requireGoing: (
   try {
     const walk = new RecordWalk(engine, snapshot, range);
     let page: EngineKey[] = [];
+    let records = 0;
     for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
+      records += 1;
+      if (records % PAUSE_EVERY === 0) {
+        await engine.pause();
+        requireGoing();
+      }
       const { recordBytes, recordStart } = walk;
       if (winnerIsTombstone(recordBytes, recordStart) && siblingCount(recordBytes, recordStart) === 1) continue;
       const { bucket, bytes, start, end } = walk.key;
