@@ -34,6 +34,8 @@ export interface RespWorldOptions {
   readonly disk?: SimDiskOptions;
   readonly planted?: readonly PlantedBug[];
   readonly latencyBudgetMs?: number;
+  /** Whether the reply ledger intercepts the node's reads and writes. Default: true. */
+  readonly hasLedger?: boolean;
 }
 
 export class RespWorld {
@@ -69,7 +71,7 @@ export class RespWorld {
 
   static async open(options: RespWorldOptions = {}): Promise<RespWorld> {
     const world = new RespWorld(options);
-    await world.#open(options.latencyBudgetMs);
+    await world.#open(options);
     return world;
   }
 
@@ -109,7 +111,7 @@ export class RespWorld {
     this.ledger.judgeImage(node, known, name);
   }
 
-  async #open(latencyBudgetMs: number | undefined): Promise<void> {
+  async #open({ latencyBudgetMs, hasLedger = true }: RespWorldOptions): Promise<void> {
     const { clock, disk, probe, ledger } = this;
     const listener: NodeListener = {
       durable: (batch) => {
@@ -127,7 +129,7 @@ export class RespWorld {
     };
     const ports = portsOf({ clock, disk, probe, random: this.random.fork('node') });
     this.#node = await this.scheduler.settle(compose(ports, listener, this.#options));
-    ledger.listen(this.#node);
+    if (hasLedger) ledger.listen(this.#node);
     const commandRandom = this.random.fork('commands');
     this.#server = new RespServer(this.#node, clock, {
       host: 'nowhere',
