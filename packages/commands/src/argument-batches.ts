@@ -1,6 +1,6 @@
 /**
- * Runs a command that does the same for each of its arguments, such as SADD or DEL, in batches, and yields between them.
- * A call with few arguments is one batch. It creates no generator, which would make it up to a fifth slower.
+ * Runs a command that does the same for each of its arguments, such as SADD or DEL, in batches, and yields between
+ * them. A call with few arguments is one batch. It creates no generator, which would make it up to a fifth slower.
  */
 import type { CommandArgs } from './args.ts';
 import type { Call } from './call.ts';

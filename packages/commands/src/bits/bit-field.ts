@@ -72,8 +72,8 @@ export function bytesWritten(steps: readonly FieldStep[]): number {
 }
 
 /**
- * Applies the steps to `bytes` in order, and writes the result of each, or a null after an overflow. Returns whether any
- * step changed the value.
+ * Applies the steps to `bytes` in order, and writes the result of each, or a null after an overflow. Returns whether
+ * any step changed the value.
  */
 export function* applySteps(reply: ReplyBuffer, bytes: Uint8Array, steps: readonly FieldStep[]): Steps<boolean> {
   let isChanged = false;

@@ -203,7 +203,16 @@ const groups: Suite = {
   cases: ['XINFO GROUPS big', 'XINFO CONSUMERS big g1', 'XPENDING big g1', 'XDELEX copy DELREF IDS 1 1-0'],
 };
 
-export const SUITES: Readonly<Record<string, Suite>> = { strings, hashes, lists, sets, sortedSets, geo, streams, groups };
+export const SUITES: Readonly<Record<string, Suite>> = {
+  strings,
+  hashes,
+  lists,
+  sets,
+  sortedSets,
+  geo,
+  streams,
+  groups,
+};
 
 const names = (text: string): string[] => text.trim().split(/\s+/);
 

@@ -2,11 +2,11 @@
  * No command does more than a fixed amount of work in one event-loop turn, whether it runs alone, in a transaction or
  * in a script. The work is counted, not timed, so a busy machine cannot fail the test.
  *
- * `TORC_WORK_ITEMS` sets the size of the collections and calls. With 1048576, each call is as large as the limits allow,
- * and the test takes about an hour.
+ * `TORC_WORK_ITEMS` sets the size of the collections and calls. With 1048576, each call is as large as the limits
+ * allow, and the test takes about an hour.
  *
- * Some work stays in one turn, and is not counted: parsing a command, applying its write set, copying its finished reply,
- * and the commands in `UNSLICED`. `docs/reference/limits.md` lists the same cases.
+ * Some work stays in one turn, and is not counted: parsing a command, applying its write set, copying its finished
+ * reply, and the commands in `UNSLICED`. `docs/reference/limits.md` lists the same cases.
  */
 import assert from 'node:assert/strict';
 import process from 'node:process';
@@ -55,7 +55,15 @@ type Form = keyof typeof FORMS;
 
 test('every command has a case, or a reason why it needs none', () => {
   const tested = Object.values(SUITES).flatMap(({ cases }) => cases.map((one) => commandOf(caseOf(one)).name));
-  const listed = [...new Set(tested), ...CONSTANT, ...ONE_VALUE, ...NESTING, ...WITHOUT_DATA, ...BACKGROUND, ...UNSLICED];
+  const listed = [
+    ...new Set(tested),
+    ...CONSTANT,
+    ...ONE_VALUE,
+    ...NESTING,
+    ...WITHOUT_DATA,
+    ...BACKGROUND,
+    ...UNSLICED,
+  ];
   const all = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ name }) => !name.endsWith('|help'));
   assert.deepEqual(listed.toSorted(), all.map(({ name }) => name).toSorted());
 });
@@ -114,7 +122,9 @@ class Bench {
 
   /** The reply ledger would hide the accesses to keys from the meter. */
   static async open(): Promise<Bench> {
-    return new Bench(await RespWorld.open({ engine: { memoryBytes: 2 * GIB, memtableBytes: GIB / 4 }, hasLedger: false }));
+    return new Bench(
+      await RespWorld.open({ engine: { memoryBytes: 2 * GIB, memtableBytes: GIB / 4 }, hasLedger: false }),
+    );
   }
 
   private constructor(world: RespWorld) {

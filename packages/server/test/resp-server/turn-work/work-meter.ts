@@ -2,8 +2,8 @@
  * Counts the primitive operations of each event-loop turn in a `RespWorld`: moves of tree cursors, accesses to keys,
  * values written to replies, and a few more. It wraps their methods, so only one meter may exist at a time.
  *
- * Each operation also takes virtual CPU time, so that the node's time budgets work as in production. The application of a
- * write set is not counted, because it is atomic and therefore always one turn.
+ * Each operation also takes virtual CPU time, so that the node's time budgets work as in production. The application of
+ * a write set is not counted, because it is atomic and therefore always one turn.
  */
 import { Cursor } from '@torc/collections/tree/cursor';
 import { Call } from '@torc/commands/call';
