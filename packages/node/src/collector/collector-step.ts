@@ -5,7 +5,9 @@
  *    follow the head's replacement in the log, and cannot survive a rollback or a failover without it.
  * 2. An expired head still has its id. It gets a tombstone first, or a slower clock would revive it without its pages.
  * 3. The owner page is freed last, so a sweep finds every unfinished collection.
- * 4. Nothing is written under a hold, or for an id that a long command is building.
+ * 4. Nothing is written for an id that a long command is building.
+ * 5. Replacing a head ends the holds that can see it, so a deleted collection is freed regardless of holds. A live one
+ *    is shared with them (`hold-turns.ts`).
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
@@ -24,6 +26,7 @@ import type { RecordStore } from '../store/record-store.ts';
 import { ReadView } from '../store/views.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import type { CollectorScope } from './collector-scope.ts';
+import { HoldTurns } from './hold-turns.ts';
 import { earliestExpiryMs, expireSomeElements, freeSomeDetached } from './type-upkeep.ts';
 import { PageLister } from './page-lister.ts';
 
@@ -69,6 +72,7 @@ export class CollectorStep {
   readonly #parts: StepParts;
   readonly #scope: () => CollectorScope | undefined;
   readonly #bugs: Record<'trustsQueue' | 'ignoresHolds' | 'leavesExpiredHead', boolean>;
+  readonly #turns = new HoldTurns();
   readonly #record = new RecordView();
   readonly #head = new ReadView();
   /** The key of the head that the step has read last. */
@@ -106,7 +110,7 @@ export class CollectorStep {
     const scope = this.#scope();
     const term = scope?.termAt(db, id.position) ?? 'elsewhere';
     if (scope === undefined || term === 'elsewhere') return 'done';
-    if (term === 'later' || this.#isHeld(db, id.position)) return 'later';
+    if (term === 'later') return 'later';
     if (holds.building.has(id.stamp) && !this.#bugs.ignoresHolds) return 'done';
     const owner = recordStore.pages.read(db, id, OWNER_PAGE, true);
     // Without the owner page the head cannot be found, so only an empty database proves that there is none.
@@ -115,7 +119,6 @@ export class CollectorStep {
     const key = new EngineKey().aim(db, owner.bytes, owner.start + 1, owner.end);
     // A head lies in the partition of its pages. The key is elsewhere only if it was deleted before a layout change.
     if (!scope.isSamePartition(db, id.position, key.position) || this.#bugs.trustsQueue) return dead;
-    if (this.#isHeld(db, key.position)) return 'later';
     this.#headKey = key;
     const isFound = engine.read(key, this.#record);
     const { bytes, start } = this.#record;
@@ -127,8 +130,9 @@ export class CollectorStep {
     return { key, type: winnerType(bytes, start), stamp: winnerStamp(bytes, start), expiresAtMs };
   }
 
-  #isHeld(db: number, position: number): boolean {
-    return this.#parts.holds.isHeld(db, position) && !this.#bugs.ignoresHolds;
+  #mustWaitForHolds(garbage: Garbage, key: EngineKey): boolean {
+    const { holds, ports } = this.#parts;
+    return !this.#bugs.ignoresHolds && !this.#turns.mayWrite(garbage, holds.on(key), ports.clock.monotonicMs());
   }
 
   async #freePages(garbage: Garbage, { term, ownerBytes }: Dead): Promise<StepEnd> {
@@ -170,6 +174,7 @@ export class CollectorStep {
     }
     const collection = writes.collection(key, this.#head);
     if (collection.hasDetached) {
+      if (this.#mustWaitForHolds(garbage, key)) return 'later';
       const before = recordStore.pages.freedCount;
       freeSomeDetached(type, collection);
       this.#rewrite(garbage, () => writes.apply());
@@ -181,6 +186,7 @@ export class CollectorStep {
     const earliestMs = earliestExpiryMs(type, collection);
     if (!recordStore.hasExpired(earliestMs)) return 'done';
     if (earliestMs > cutoffMs) return this.#mayConfirm() ? NEEDS_TIME : 'done';
+    if (this.#mustWaitForHolds(garbage, key)) return 'later';
     expireSomeElements(collection, cutoffMs);
     this.#rewrite(garbage, () => writes.apply());
     expirer.notify(key, 'hexpired');

@@ -20,10 +20,12 @@ import { RecordView } from '@torc/storage/read/record-view';
 import type { Broker } from '../pubsub/broker.ts';
 import { eventMessages, type KeyEvent } from '../pubsub/keyspace-events.ts';
 import { type ExpiryCause, expiryCauseOf } from './expiry-watch.ts';
+import type { Hold } from './hold.ts';
 import type { KeyHolds } from './key-holds.ts';
 import type { RecordStore } from './record-store.ts';
 
 const NO_VALUE = new Uint8Array(0);
+const NO_HOLDS: readonly Hold[] = [];
 
 export class Expirer {
   /** Number of expired keys that this node has deleted since it started. */
@@ -44,19 +46,33 @@ export class Expirer {
 
   /**
    * Deletes the key's values that have expired at `cutoffMs`, if any. Returns false when the engine refuses the write,
-   * or a long script or command holds the key. Throws `NEEDS_LOAD` as `Engine.read` does, and nothing has changed then.
+   * or a hold still sees one of the values. A later hold cannot, so a retry succeeds. Throws `NEEDS_LOAD` as
+   * `Engine.read` does, and nothing has changed then.
    */
   expire(key: EngineKey, cutoffMs: number): boolean {
-    if (this.#holds.isHeld(key.bucket, key.position)) return false;
-    return this.expireEvenIfHeld(key, cutoffMs);
+    return this.#holdsThatSee(key, cutoffMs).length === 0 && this.#expire(key, cutoffMs);
   }
 
-  /** Like `expire`, for a key that a client has been told is gone. A long command that has read it runs again. */
+  /** Like `expire`, for a key that a client has been told is gone. A long run that still sees it starts again. */
   expireEvenIfHeld(key: EngineKey, cutoffMs: number): boolean {
+    for (const hold of this.#holdsThatSee(key, cutoffMs)) hold.close('outdated');
+    return this.#expire(key, cutoffMs);
+  }
+
+  /** Returns the holds on the key for which a value is live that has expired at `cutoffMs`. */
+  #holdsThatSee(key: EngineKey, cutoffMs: number): readonly Hold[] {
+    const view = this.#view;
+    const holds = this.#holds.any ? this.#holds.on(key) : NO_HOLDS;
+    if (holds.length === 0 || !this.#engine.read(key, view)) return NO_HOLDS;
+    const expired = decodeRecord(view.bytes, view.start, view.end).siblings.filter((one) => !isLive(one, cutoffMs));
+    return holds.filter(({ wallMs }) => expired.some((one) => isLive(one, wallMs)));
+  }
+
+  #expire(key: EngineKey, cutoffMs: number): boolean {
     const view = this.#view;
     try {
       if (!this.#engine.readForWrite(key, view)) return true;
-      if (siblingCount(view.bytes, view.start) > 1) this.#expireSiblings(key, cutoffMs);
+      if (siblingCount(view.bytes, view.start) > 1) this.#holds.keepOpen(() => this.#expireSiblings(key, cutoffMs));
       else if (!winnerIsTombstone(view.bytes, view.start) && !winnerIsLive(view.bytes, view.start, cutoffMs)) {
         this.#expireOnlyValue(key);
       }

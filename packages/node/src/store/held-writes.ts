@@ -47,10 +47,6 @@ export class HeldWrites extends WriteSet {
     return this.#positions.has(key.position) && this.#hashes.has(this.#store.hashOf(key));
   }
 
-  hasAccessedPosition(position: number): boolean {
-    return this.#positions.has(position);
-  }
-
   override read(key: EngineKey, into: ReadView): boolean {
     this.#access(key);
     return super.read(key, into);

@@ -8,7 +8,7 @@
  *    because no head refers to them yet.
  * 2. Any other write to a held key ends the hold as `outdated`, so a hold that is still open has seen no stale value.
  *    Making commands wait only ensures progress. Hints, and a flush that has already begun, do not wait.
- * 3. Time stands still for a hold, and held keys do not expire.
+ * 3. Time stands still for a hold, and background expiry leaves the held values that are live at that time.
  */
 import type { Identity } from '@torc/collections/pages/page-store';
 import { type EngineKey, FIRST_SYSTEM_BUCKET } from '@torc/storage/key';
@@ -58,6 +58,8 @@ const MAX_EXPIRED_KEYS = 4096;
 export class Hold {
   readonly partition: number | undefined;
   readonly scope: HoldScope | undefined;
+  /** The time by which the hold's commands decide expiry. */
+  readonly wallMs: number;
   /** Reads the node's records, and buffers writes until `apply`. Use it only inside `run`. */
   readonly keyspace: Keyspace;
   /** Resolves when waiting commands should try again, because the hold has ended or has become busy. */
@@ -71,7 +73,6 @@ export class Hold {
   onEnd: () => void = () => {};
   readonly #parts: HoldParts;
   readonly #writes: HeldWrites;
-  readonly #wallMs: number;
   readonly #lineageFloor: number;
   readonly #expired: EngineKey[] = [];
   /** The new collections of which some pages have been stored. */
@@ -84,7 +85,7 @@ export class Hold {
     this.scope = scope;
     this.#writes = new HeldWrites(parts.recordStore);
     this.keyspace = new Keyspace(this.#writes);
-    this.#wallMs = parts.expiryClock.wallMs();
+    this.wallMs = parts.expiryClock.wallMs();
     this.#lineageFloor = parts.recordStore.lineageFloor;
     this.waited = new Promise((resolve) => (this.#wake = resolve));
   }
@@ -103,9 +104,9 @@ export class Hold {
     return this.isExclusive ? this.coversPosition(key.bucket, key.position) : this.#writes.hasAccessed(key);
   }
 
+  /** Only an exclusive hold covers whole positions. */
   coversPosition(bucket: number, position: number): boolean {
-    if (this.scope === undefined) return this.#writes.hasAccessedPosition(position);
-    return bucket < FIRST_SYSTEM_BUCKET && this.scope.covers(bucket, position);
+    return bucket < FIRST_SYSTEM_BUCKET && this.scope?.covers(bucket, position) === true;
   }
 
   /** Runs one slice of work, which uses `keyspace`. If it throws, its writes are dropped. */
@@ -113,10 +114,10 @@ export class Hold {
     const { expiryClock, recordStore } = this.#parts;
     const { running } = recordStore;
     const slice = (): boolean => this.keyspace.atomically(work);
-    if (this.partition === undefined) return void expiryClock.frozenAt(this.#wallMs, slice);
+    if (this.partition === undefined) return void expiryClock.frozenAt(this.wallMs, slice);
     running.begin(0);
     try {
-      expiryClock.frozenAt(this.#wallMs, slice);
+      expiryClock.frozenAt(this.wallMs, slice);
     } finally {
       running.end();
       for (const key of running.expired ?? []) if (this.#expired.length < MAX_EXPIRED_KEYS) this.#expired.push(key);

@@ -33,7 +33,9 @@ export class KeyHolds {
   readonly #exclusiveQueue: TurnQueue;
   readonly #sharedQueue: TurnQueue;
   #isStopped = false;
+  #keepsOpen = false;
   readonly #onWrite = (key: EngineKey): void => {
+    if (this.#keepsOpen) return;
     for (const hold of this.all) if (hold.covers(key)) hold.close('outdated');
   };
 
@@ -74,13 +76,23 @@ export class KeyHolds {
     return hold;
   }
 
-  /** Whether a key at this position may be held, so that background work must leave it alone. */
-  isHeld(bucket: number, position: number): boolean {
-    return this.any && this.all.some((hold) => hold.coversPosition(bucket, position));
+  /** Returns the holds that a write to this key would end. */
+  on(key: EngineKey): Hold[] {
+    return this.all.filter((hold) => hold.covers(key));
+  }
+
+  /** Runs `work`, whose writes end no hold. They must change nothing that a hold can see. */
+  keepOpen(work: () => void): void {
+    this.#keepsOpen = true;
+    try {
+      work();
+    } finally {
+      this.#keepsOpen = false;
+    }
   }
 
   exclusiveAt(bucket: number, position: number): Hold | undefined {
-    return this.all.find((hold) => hold.isExclusive && hold.coversPosition(bucket, position));
+    return this.all.find((hold) => hold.coversPosition(bucket, position));
   }
 
   /** Ends all holds, or those in one partition. */

@@ -79,6 +79,18 @@ test('each sibling is deleted at its own expiry', async () => {
   assert.deepEqual(tombstones(), [false, true, true]);
 });
 
+test('a sibling that a hold sees expired is deleted, and the hold stays open', async () => {
+  const world = await opened();
+  for (const ttlMs of [10, 1000]) {
+    world.write('a', String(ttlMs), { context: [], expiresAtMs: world.node.wallMs() + ttlMs });
+  }
+  await world.pass(20);
+  const hold = world.node.holds.open({ scope: { covers: () => true } });
+  await world.pass(3000);
+  const tombstones = world.record('a')?.siblings.map(({ tombstone }) => tombstone === true);
+  assert.deepEqual([tombstones, hold.end], [[false, true], undefined]);
+});
+
 test('after its first pass over a table the sweep reads only blocks with expired keys', async () => {
   const world = await opened({ ...OPTIONS, engine: { ...OPTIONS.engine, memtableBytes: 8 << 20, codec: 0 } });
   // Twenty keys expire, one every ten seconds, among many that expire much later.

@@ -4,7 +4,7 @@
  *
  * 1. any replica ever has a head without all its pages, even an expired head;
  * 2. the list has an element that was deleted, or lacks one that was not;
- * 3. pages are freed under a hold;
+ * 3. the collector ends a hold without waiting for it;
  * 4. unreachable pages remain at rest.
  */
 import { asciiBytes } from '@torc/base/bytes';
@@ -71,13 +71,12 @@ class CollectingRun {
   }
 
   async #hold(): Promise<void> {
-    await this.#fill('old', 200);
-    await this.#ask(['DEL', KEY]);
-    const { collector, holds } = this.#leader().running.node;
-    const { freedPages } = collector.figures;
+    await this.#fill('old', ELEMENTS);
+    await this.#ask(['LTRIM', KEY, '-200', '-1']);
+    const { holds } = this.#leader().running.node;
     const hold = holds.open({ scope: { covers: () => true } });
     await this.#ring.world.pass(REST_MS);
-    if (collector.figures.freedPages > freedPages) this.#ring.violations.push('pages were freed under a hold');
+    if (hold.end !== undefined) this.#ring.violations.push('the collector ended a hold without waiting for it');
     hold.close('released');
     await this.#rest('a hold');
   }

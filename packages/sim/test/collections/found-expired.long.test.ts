@@ -1,6 +1,8 @@
 /** What a command has found expired stays expired under a leader with a slower clock. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { asciiBytes } from '@torc/base/bytes';
+import { ReadView } from '@torc/node/store/views';
 import { askAt } from '../../src/bugs/list-client.ts';
 import { memberAt, startRing, until } from './list-ring.ts';
 
@@ -83,3 +85,15 @@ for (const through of ['leader', 'follower'] as const) {
 
 test('a key that a scan has omitted does not return', () =>
   play([{ setup: [`SET key v PX ${TTL_MS}`], finds: ['KEYS k*', ''], check: ['EXISTS key', '0'] }], 'follower'));
+
+test('a long command starts again if another client is told that a key which it has read has expired', async () => {
+  const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 0 });
+  await askAt(world, memberAt(world, 0), `SET key v PX ${TTL_MS}`);
+  const leader = world.members.find(({ actor, running }) => running.router.leaderOf(0) === actor) ?? assert.fail();
+  const hold = leader.running.node.holds.open({ partition: 0 });
+  hold.run(() => assert.ok(hold.keyspace.read(0, asciiBytes('key'), 0, 3, new ReadView())));
+  await world.pass(2 * TTL_MS);
+  assert.equal(hold.end, undefined);
+  await askAt(world, leader, 'GET key');
+  assert.deepEqual([leader.running.node.engine.valueCount(0), hold.end], [0, 'outdated']);
+});
