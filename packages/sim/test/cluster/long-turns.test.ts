@@ -175,7 +175,7 @@ function runLong({ mock }: TestContext, { story, leader }: Ring, ms: number): { 
     const [body] = args;
     if (finished.has(body) || !textOf(body).includes('MSET')) return run.apply(this, args);
     counts.starts += 1;
-    const hold = holds.open({ partition: args[1], covers: () => false });
+    const hold = holds.open({ partition: args[1] });
     return story.world.sleep(ms).then(() => {
       finished.add(body);
       hold.close('released');
