@@ -20,6 +20,9 @@ const help = `npm run nemesis -- [options]
   --nodes K        number of nodes (default: 5)
   --clients C      clients in each of the two workloads, half at strict and half at quorum (default: 16)
   --think MS       mean pause between a client's operations (default: 10)
+  --large C        clients that send large transactions, scripts and commands (default: 2)
+  --calm S         length of the periods without faults, in which an election fails the run (default: 30);
+                   0 turns this check off, which a busy machine needs
   --json FILE      write the report as JSON; - prints it instead of the table
   --keep           keep data and logs even if the run passes
   --help           show this help
@@ -27,8 +30,11 @@ const help = `npm run nemesis -- [options]
 Faults:
 ${FAULT_NAMES.map((name) => `  ${name.padEnd(17)}${FAULTS[name].summary}`).join('\n')}
 
-Exit codes: 0 passed; 1 a violation, a crash or no convergence (data and logs are kept); 2 invalid arguments.
+Exit codes: 0 passed; 1 a violation, a crash, an election without a fault or no convergence (data and logs are kept);
+2 invalid arguments.
 `;
+
+const LARGE_SIZE = 80_000;
 
 const UNSHARE = ['--map-root-user', '--mount'];
 
@@ -42,6 +48,8 @@ const options = {
   nodes: text,
   clients: text,
   think: text,
+  large: text,
+  calm: text,
   json: text,
   keep: flag,
   help: flag,
@@ -90,6 +98,8 @@ async function nemesis(values: Values): Promise<void> {
     nodes: wholeNumber('nodes', values.nodes, 5, 3),
     clients: wholeNumber('clients', values.clients, 16, 2),
     thinkMs: wholeNumber('think', values.think, 10),
+    large: { clients: wholeNumber('large', values.large, 2), size: LARGE_SIZE },
+    calmMs: wholeNumber('calm', values.calm, 30) * 1000,
     keeps: values.keep,
   };
   if (plan.faults.includes('full-disk')) enterNamespace();

@@ -6,9 +6,14 @@
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
+import { SimRandom } from '@torc/sim/random';
+import { NemesisClient } from '@torc/testkit/nemesis/client';
+import { ElectionWatch } from '@torc/testkit/nemesis/faults/election-watch';
+import { NemesisRing } from '@torc/testkit/nemesis/faults/ring';
 import { torcOnly } from '@torc/testkit/processes/launch';
 import { reportLines } from '@torc/testkit/nemesis/report';
 import { runNemesis } from '@torc/testkit/nemesis/run';
+import { until } from '@torc/testkit/until';
 
 const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 
@@ -24,6 +29,9 @@ test('five processes that are killed and stopped under load keep what they ackno
     thinkMs: 15,
     faults: ['kill', 'stop', 'stall', 'stall-in-write'],
     longestMs: 6000,
+    large: { clients: 1, size: 4000 },
+    // On a busy machine, a node that waits for a core causes elections.
+    calmMs: 0,
     least: { troubles: 6, writes: 200 },
   });
   const lines = reportLines(report).join('\n');
@@ -36,7 +44,42 @@ test('five processes that are killed and stopped under load keep what they ackno
   for (const name of ['INCR', 'SET NX', 'APPEND', 'GETDEL', 'MULTI']) {
     assert.ok((report.ordered.answered[name] ?? 0) >= 10, `hardly any ${name} was answered\n${lines}`);
   }
+  const large = Object.values(report.large.calls).reduce((sum, { answered }) => sum + answered, 0);
+  assert.ok(large > 0, `no large call was answered\n${lines}`);
   assert.ok(report.jobs.taken >= 20, `only ${report.jobs.taken} jobs were taken`);
   assert.ok(report.expiry.written >= 20, `only ${report.expiry.written} values with an expiry were written`);
   assert.ok(report.versions >= 3, `only ${report.versions} versions under contexts were judged`);
+});
+
+test('a stall in a calm period is reported as an election without a fault', {
+  skip: torcOnly,
+  timeout: 600_000,
+}, async (t) => {
+  const ring = new NemesisRing();
+  t.after(() => ring.remove(false));
+  await ring.start({ nodes: 3, hasProxies: false, hasSmallDisks: false, flags: [] });
+  const elections = new ElectionWatch(ring.machines);
+  const over = new AbortController();
+  t.after(() => over.abort());
+  const watching = elections.watch(Number.POSITIVE_INFINITY, over.signal);
+  await until('the calm period begins', 120_000, () => elections.calmMs > 0 || undefined);
+
+  const [stalled] = ring.machines;
+  using client = new NemesisClient(ring.ports.slice(1), new SimRandom(seed), true);
+  stalled?.signal('SIGSTOP');
+  // Some of these keys are led by the stalled node, so their writes need an election.
+  for (let key = 0; key < 30; key += 1) {
+    await until(
+      'a write succeeds',
+      120_000,
+      async () => (await client.ask(['INCR', `k${key}`])).kind === 'answered' || undefined,
+    );
+  }
+  stalled?.signal('SIGCONT');
+  await until('the election is reported', 120_000, () =>
+    elections.unprovoked.find((line) => /n[23] became leader/.test(line)),
+  );
+  await until('the pause is recorded', 120_000, () => stalled?.pauses().at(-1));
+  over.abort();
+  await watching;
 });

@@ -115,6 +115,10 @@ export class RawClient implements Disposable {
 
 /** Encodes a command as an array of bulk strings. */
 export function encode(args: readonly Argument[]): Buffer {
+  if (args.every((arg) => typeof arg === 'string')) {
+    // One string is much faster than three buffers for each of many arguments.
+    return Buffer.from(`*${args.length}\r\n${args.map((arg) => `$${Buffer.byteLength(arg)}\r\n${arg}\r\n`).join('')}`);
+  }
   const parts: Uint8Array[] = [Buffer.from(`*${args.length}\r\n`)];
   for (const arg of args) {
     const bytes: Uint8Array = typeof arg === 'string' ? Buffer.from(arg) : arg;

@@ -11,6 +11,9 @@ import type { Transaction } from './string-model.ts';
 /** Reply timeout. It exceeds the server's request deadline, so that a live node reports the outcome itself. */
 const ANSWER_MS = 5000;
 
+/** The same for a command that runs in slices, whose deadline the server extends. */
+export const LARGE_ANSWER_MS = 60_000;
+
 /**
  * Matches the error replies that are expected while faults are injected and that guarantee that the command wrote
  * nothing.
@@ -30,6 +33,8 @@ export class NemesisClient implements Caller, Disposable {
   via = '';
   /** The number of the database in which this client's subsequent commands run. */
   db = 0;
+  /** Whether this client's commands may run long, or wait for a long script and get `BUSY`. */
+  expectsLongRuns = false;
   readonly isStrict: boolean;
   readonly #ports: readonly number[];
   readonly #random: Random;
@@ -55,7 +60,7 @@ export class NemesisClient implements Caller, Disposable {
   async call(commands: Transaction): Promise<Outcome> {
     // Reconnect occasionally. Otherwise all clients would end up on the nodes that never failed.
     if (this.#random.below(100) === 0) this.close();
-    const answer = await this.#send(commands.length > 1 ? [['MULTI'], ...commands, ['EXEC']] : commands);
+    const answer = await this.askAll(commands);
     if (answer.kind !== 'answered') return answer;
     const replies = Array.isArray(answer.reply) ? answer.reply : [answer.reply];
     if (replies.some((reply) => reply instanceof ErrorReply)) return { kind: 'wrong', text: JSON.stringify(replies) };
@@ -68,20 +73,23 @@ export class NemesisClient implements Caller, Disposable {
     return this.#send([args], sending);
   }
 
+  /** Like `call`, but returns the reply as it is. */
+  askAll(commands: Transaction): Promise<Answer> {
+    return this.#send(commands.length > 1 ? [['MULTI'], ...commands, ['EXEC']] : commands);
+  }
+
   async #send(commands: Transaction, sending?: () => void): Promise<Answer> {
     const connection = await this.#connected();
     if (connection === undefined) return { kind: 'unreachable' };
     sending?.();
-    const reply = await answerOf(connection, [['SELECT', String(this.db)], ...commands]);
+    const timeoutMs = this.expectsLongRuns ? LARGE_ANSWER_MS : ANSWER_MS;
+    const reply = await answerOf(connection, [['SELECT', String(this.db)], ...commands], timeoutMs);
     if (reply instanceof Error) {
       this.close();
       return { kind: 'unknown', code: reply.message };
     }
     if (!(reply instanceof ErrorReply)) return { kind: 'answered', reply };
-    const [code = ''] = reply.message.split(' ');
-    if (UNKNOWN.test(reply.message)) return { kind: 'unknown', code };
-    if (REJECTED.test(reply.message)) return { kind: 'rejected', code };
-    return { kind: 'wrong', text: `${commands.flat().join(' ')}: ${reply.message}` };
+    return answerOfError(commands.flat().slice(0, 20).join(' '), reply.message, this.expectsLongRuns);
   }
 
   async #connected(): Promise<RawClient | undefined> {
@@ -95,20 +103,28 @@ export class NemesisClient implements Caller, Disposable {
     }
     const level = this.isStrict ? 'strict' : 'quorum';
     this.via = `:${port} ${level}`;
-    const reply = await answerOf(connection, [['TORC.LEVEL', 'READ', level, 'WRITE', level]]);
+    const reply = await answerOf(connection, [['TORC.LEVEL', 'READ', level, 'WRITE', level]], ANSWER_MS);
     if (Array.isArray(reply)) return (this.#connection = connection);
     connection.socket.destroy();
     return undefined;
   }
 }
 
+/** Classifies an error reply to `command`. */
+export function answerOfError(command: string, message: string, mayBeBusy: boolean): Answer {
+  const [code = ''] = message.split(' ');
+  if (UNKNOWN.test(message)) return { kind: 'unknown', code };
+  if (REJECTED.test(message) || (mayBeBusy && code === 'BUSY')) return { kind: 'rejected', code };
+  return { kind: 'wrong', text: `${command}: ${message}` };
+}
+
 /** Sends the commands, and resolves to the reply of the last one. */
-function answerOf(connection: RawClient, commands: Transaction): Promise<Reply | Error> {
+function answerOf(connection: RawClient, commands: Transaction, timeoutMs: number): Promise<Reply | Error> {
   return new Promise((resolve) => {
     const timer = setTimeout(() => {
       resolve(new Error('no answer'));
       connection.socket.destroy();
-    }, ANSWER_MS);
+    }, timeoutMs);
     for (const words of commands.slice(0, -1)) connection.request(encode(words), () => undefined);
     connection.request(encode(commands.at(-1) ?? []), (reply) => {
       clearTimeout(timer);

@@ -1,9 +1,11 @@
 /** The result of a nemesis run, as data and as human-readable lines. */
 import { evidenceOf } from './acknowledgements.ts';
+import { pauseText } from './faults/election-watch.ts';
 import type { CommandResult, NemesisRing } from './faults/ring.ts';
 import type { FaultCount, Trouble } from './faults/trouble.ts';
 import type { Verdict } from './judge.ts';
 import { type Fault, isViolation, type Violation } from './key-history.ts';
+import type { LargeCount, LargeLoad } from './large-load.ts';
 import type { NemesisLoad } from './load.ts';
 import type { OrderedLoad } from './ordered-load.ts';
 import type { QueueLoad } from './queue-load.ts';
@@ -16,8 +18,8 @@ export interface NemesisReport {
   readonly nodes: number;
   readonly loadSeconds: number;
   /**
-   * True if there was no violation, crash, failure or wrong reply, the ring converged, its replicas are equal, and all
-   * histories are linearizable.
+   * True if there was no violation, crash, failure, wrong reply or election without a fault, the ring converged, its
+   * replicas are equal, and all histories are linearizable.
    */
   readonly isSound: boolean;
   /**
@@ -61,6 +63,12 @@ export interface NemesisReport {
   };
   /** Results of the job queues. `violations` describes the jobs that were lost or delivered twice. */
   readonly jobs: QueueLoad['totals'] & { readonly violations: readonly string[] };
+  /** Results of the large transactions, scripts and commands. */
+  readonly large: { readonly calls: Readonly<Record<string, LargeCount>>; readonly violations: readonly string[] };
+  /** The total length of the calm periods, and the elections in them. */
+  readonly elections: { readonly calmSeconds: number; readonly unprovoked: readonly string[] };
+  /** Describes the pause of a node's event loop that used the most CPU time. */
+  readonly busiestPause: string;
   readonly violations: readonly Violation[];
   /** Descriptions of unexpected replies, which none of the injected faults can explain. */
   readonly complaints: readonly string[];
@@ -93,6 +101,7 @@ export interface Outcome extends Ending {
   readonly load: NemesisLoad;
   readonly ordered: OrderedLoad;
   readonly queues: QueueLoad;
+  readonly large: LargeLoad;
   readonly trouble: Trouble;
 }
 
@@ -103,7 +112,18 @@ export function nemesisReport(outcome: Outcome): NemesisReport {
   const violations = load.violations.filter(isViolation);
   const crashes = ring.machines.flatMap((machine) => machine.crashes);
   const [strict, quorum] = [load.count('write strict answered'), load.count('write quorum answered')];
-  const wrongs = [violations, load.complaints, disorders, outcome.queueViolations, crashes, failures];
+  const { calmMs, unprovoked } = outcome.trouble.elections;
+  const large = { calls: Object.fromEntries(outcome.large.counts), violations: outcome.large.violations };
+  const wrongs = [
+    violations,
+    load.complaints,
+    disorders,
+    outcome.queueViolations,
+    large.violations,
+    unprovoked,
+    crashes,
+    failures,
+  ];
   return {
     seed: outcome.seed,
     nodes: ring.machines.length,
@@ -130,6 +150,9 @@ export function nemesisReport(outcome: Outcome): NemesisReport {
       disorders: disorders.map(({ text }) => text),
     },
     jobs: { ...outcome.queues.totals, violations: outcome.queueViolations },
+    large,
+    elections: { calmSeconds: round(calmMs / 1000), unprovoked },
+    busiestPause: busiestPause(ring),
     violations,
     complaints: load.complaints,
     crashes,
@@ -139,6 +162,12 @@ export function nemesisReport(outcome: Outcome): NemesisReport {
       ...disorders.slice(0, MAX_LISTED).flatMap(({ evidence }) => evidence),
     ],
   };
+}
+
+function busiestPause({ machines }: NemesisRing): string {
+  const pauses = machines.flatMap((machine) => machine.pauses().map((pause) => ({ ...pause, name: machine.name })));
+  const [pause] = pauses.sort((a, b) => b.cpuMs - a.cpuMs);
+  return pause === undefined ? 'none' : `${new Date(pause.endMs).toISOString()} ${pause.name} ${pauseText(pause)}`;
 }
 
 /** Formats a summary table, followed by any problems. */
@@ -152,6 +181,8 @@ export function reportLines(report: NemesisReport): string[] {
     report.complaints.map((text) => `wrong answer: ${text}`),
     report.ordered.disorders,
     report.jobs.violations,
+    report.large.violations,
+    report.elections.unprovoked,
   ];
   return [
     ...rows.map(([name, value]) => `${name.padEnd(width)}  ${value}`),
@@ -163,7 +194,7 @@ export function reportLines(report: NemesisReport): string[] {
 type Row = readonly [string, string | number];
 
 function rowsOf(report: NemesisReport): Row[] {
-  const { findings, acknowledged, reads, ordered, jobs } = report;
+  const { findings, acknowledged, reads, ordered, jobs, large, elections } = report;
   const calls = Object.entries(ordered.answered).map(([name, count]) => `${count} ${name}`);
   const plain = `${acknowledged.strict} at strict, ${acknowledged.quorum} at quorum (${acknowledged.hints} said to be hints)`;
   return [
@@ -179,6 +210,13 @@ function rowsOf(report: NemesisReport): Row[] {
     ['plain reads', `${reads.strict} at strict, ${reads.quorum} at quorum`],
     ['ordered calls', `${calls.join(', ')}; ${ordered.unknown} unknown`],
     ['jobs', `${jobs.pushed} pushed and ${jobs.taken} taken in ${jobs.queues} queues; ${jobs.unknown} calls unknown`],
+    ...Object.entries(large.calls).map(
+      ([name, { answered, failed, slowestMs }]): Row => [
+        `large ${name}`,
+        `${answered} answered in at most ${slowestMs} ms, ${failed} failed`,
+      ],
+    ),
+    ['busiest pause', report.busiestPause],
     ['slowest answer', `${report.slowestMs} ms`],
     ['torc converge --wait', commandText(report.converge)],
     ['torc verify', commandText(report.verify)],
@@ -191,6 +229,8 @@ function rowsOf(report: NemesisReport): Row[] {
     ['counted twice', findings.countedTwice],
     ['not linearizable', `${ordered.disorders.length} of ${ordered.histories} histories`],
     ['violations in queues', jobs.violations.length],
+    ['violations in large keys', large.violations.length],
+    ['elections without a fault', `${elections.unprovoked.length} in ${elections.calmSeconds} s of calm`],
     ['crashes', report.crashes.length],
     ['allowed', `${findings.behind} behind at quorum, ${findings.reordered} reordered by stamps`],
     ['verdict', report.isSound ? 'sound' : 'VIOLATED'],

@@ -1,7 +1,7 @@
 /**
  * The nemesis test: runs a ring of real processes under load while injecting faults. Then all faults are healed, `torc
  * converge --wait` and `torc verify` run, and every key is checked (`key-history.ts`, `counter-history.ts`,
- * `slot-history.ts`, `job-queue.ts`).
+ * `slot-history.ts`, `job-queue.ts`, `large-keys.ts`).
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,6 +15,7 @@ import { whyNoSmallDisk } from './faults/small-disk.ts';
 import { Trouble } from './faults/trouble.ts';
 import { countUnswept, JUDGES, judgeKeys } from './judge.ts';
 import { isViolation } from './key-history.ts';
+import { LargeLoad, type LargeOptions } from './large-load.ts';
 import { NemesisLoad, SIBLINGS_DB } from './load.ts';
 import { leaderMix, strictMix } from './mixes.ts';
 import { judgeHistories, OrderedLoad } from './ordered-load.ts';
@@ -36,6 +37,9 @@ export interface NemesisOptions {
   readonly faults: readonly FaultName[];
   /** Maximum duration of a stall, cut or other fault. */
   readonly longestMs: number;
+  readonly large: LargeOptions;
+  /** The length of the periods without faults, in which any election fails the run. Use 0 on a busy machine. */
+  readonly calmMs: number;
   /** Keep the data and logs even if the run passes. */
   readonly keeps?: boolean;
   /**
@@ -55,6 +59,7 @@ interface Cast {
   readonly load: NemesisLoad;
   readonly ordered: OrderedLoad;
   readonly queues: QueueLoad;
+  readonly large: LargeLoad;
   readonly trouble: Trouble;
 }
 
@@ -63,7 +68,7 @@ interface Cast {
  * logs.
  */
 export async function runNemesis(options: NemesisOptions): Promise<NemesisReport> {
-  const { seed, nodes, clients, thinkMs, longestMs } = options;
+  const { seed, nodes, clients, thinkMs, longestMs, calmMs } = options;
   const impossible = impossibleOf(options.faults);
   for (const [name, why] of Object.entries(impossible)) options.progress?.(`${name} cannot be injected here: ${why}`);
   const faults = options.faults.filter((name) => !(name in impossible));
@@ -82,8 +87,10 @@ export async function runNemesis(options: NemesisOptions): Promise<NemesisReport
     keepsData = true;
     options.progress?.(`${nodes} nodes run in ${ring.folder}`);
     const load = new NemesisLoad({ ports: ring.ports, random: random.fork('load'), clients, thinkMs, reordersHints });
-    const trouble = new Trouble(ring, random.fork('trouble'), { faults, longestMs });
-    const cast = { ring, random, load, trouble, ordered: new OrderedLoad(), queues: new QueueLoad() };
+    const trouble = new Trouble(ring, random.fork('trouble'), { faults, longestMs, calmMs });
+    const large = new LargeLoad(ring.ports, random.fork('large'), options.large);
+    await large.create();
+    const cast = { ring, random, load, large, trouble, ordered: new OrderedLoad(), queues: new QueueLoad() };
     const loadMs = await torment(cast, options);
     const ending = await judge(cast, options);
     const report = nemesisReport({ seed, impossible, loadMs, ...cast, ...ending });
@@ -104,7 +111,7 @@ function impossibleOf(faults: readonly FaultName[]): Partial<Record<FaultName, s
 
 /** Runs the client workloads while injecting faults. Returns the elapsed time in ms. */
 async function torment(cast: Cast, options: NemesisOptions): Promise<number> {
-  const { ring, random, load, ordered, queues, trouble } = cast;
+  const { ring, random, load, ordered, queues, large, trouble } = cast;
   const { seconds, clients, thinkMs, signal, progress } = options;
   const beganMs = performance.now();
   const callers = Array.from({ length: clients }, (_, n) => {
@@ -117,22 +124,27 @@ async function torment(cast: Cast, options: NemesisOptions): Promise<number> {
     queues.add(worker, random.fork(`jobs ${n}`), thinkMs);
   }
   load.begin();
+  large.begin();
   trouble.begin();
   const { troubles = 0, writes = 0 } = options.least ?? {};
   const plainWrites = (): number[] => [load.count('write strict answered'), load.count('write quorum answered')];
   const isEnough = (): boolean =>
-    trouble.struck >= troubles && ordered.answeredCalls >= 4 * writes && Math.min(...plainWrites()) >= writes;
+    (writes === 0 || options.large.clients === 0 || large.hasAnswers) &&
+    trouble.struck >= troubles &&
+    ordered.answeredCalls >= 4 * writes &&
+    Math.min(...plainWrites()) >= writes;
   for (let left = seconds; left > 0 || (!isEnough() && left > -9 * seconds); ) {
     await sleep((left > 0 ? Math.min(left, 5) : 1) * 1000);
     left = seconds - (performance.now() - beganMs) / 1000;
     const acknowledged = plainWrites().reduce((sum, count) => sum + count, ordered.acknowledgedWrites);
-    const wrong = load.violations.filter(isViolation).length;
+    const wrong = load.violations.filter(isViolation).length + large.violations.length;
     const figures = `${acknowledged} writes acknowledged, ${trouble.struck} faults, ${wrong} violations`;
-    progress?.(`${(seconds - left).toFixed(0)} s of ${seconds}: ${figures}`);
+    const elections = `${trouble.elections.unprovoked.length} elections without a fault`;
+    progress?.(`${(seconds - left).toFixed(0)} s of ${seconds}: ${figures}, ${elections}`);
     if (signal?.aborted === true || trouble.failures.length > 0) break;
   }
   await trouble.finish();
-  await Promise.all([load.finish(), ordered.finish(), queues.finish()]);
+  await Promise.all([load.finish(), ordered.finish(), queues.finish(), large.finish()]);
   for (const caller of callers) caller.close();
   return performance.now() - beganMs;
 }
@@ -141,7 +153,7 @@ async function torment(cast: Cast, options: NemesisOptions): Promise<number> {
  * Runs the final checks. It stops at the first step that fails, because later steps would report spurious violations.
  */
 async function judge(cast: Cast, { progress }: NemesisOptions): Promise<Ending> {
-  const { ring, random, load, ordered, queues, trouble } = cast;
+  const { ring, random, load, ordered, queues, large, trouble } = cast;
   const ending: Ending = { failures: [...trouble.failures], disorders: [], queueViolations: [] };
   if (ending.failures.length > 0) return ending;
   progress?.('torc converge --wait');
@@ -160,6 +172,7 @@ async function judge(cast: Cast, { progress }: NemesisOptions): Promise<Ending> 
     ending.verdict = await judgeKeys(ring.ports, load);
     ending.disorders = await judgeHistories(ordered.histories, ...readers);
     ending.queueViolations = await queues.judge(readers[0] as NemesisClient);
+    await large.judge();
   } catch (error) {
     ending.failures.push(`the last reads failed: ${String(error)}`);
   }

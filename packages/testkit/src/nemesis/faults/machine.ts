@@ -6,7 +6,16 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, cpSync, existsSync, mkdirSync, renameSync, unlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { codeOf } from '@torc/server/process/error-code';
@@ -32,6 +41,15 @@ export interface MachineOptions {
   readonly hasSmallDisk: boolean;
 }
 
+/** A time in which a node's event loop ran no timers. Little CPU time means that it waited for a core or a disk. */
+export interface Pause {
+  /** In ms since 1970. */
+  readonly endMs: number;
+  readonly ms: number;
+  /** The CPU time of the main thread. */
+  readonly cpuMs: number;
+}
+
 export class Machine {
   readonly index: number;
   readonly name: string;
@@ -43,6 +61,8 @@ export class Machine {
   readonly crashes: string[] = [];
   readonly #flags: readonly string[];
   readonly #network: Network;
+  /** The times from each launch until the node was ready, in ms since 1970. */
+  readonly #starts: { readonly fromMs: number; toMs: number }[] = [];
   #child: ChildProcess | undefined;
   #isEnding = false;
 
@@ -57,6 +77,7 @@ export class Machine {
     mkdirSync(join(folder, 'disk'), { recursive: true });
     this.disk = hasSmallDisk ? new SmallDisk(join(folder, 'disk')) : undefined;
     writeFileSync(join(folder, 'routes'), JSON.stringify(network.routesOf(index)));
+    writeFileSync(join(folder, 'pauses'), '');
     this.setClock(0);
   }
 
@@ -67,6 +88,8 @@ export class Machine {
   /** Starts the node's process, and resolves when the node is ready to serve. */
   async start(): Promise<void> {
     const { file, args, cwd, ready } = await launchIn(this.data, this.#flags);
+    const start = { fromMs: Date.now(), toMs: Number.POSITIVE_INFINITY };
+    this.#starts.push(start);
     // The compile cache speeds up restarts.
     const env = {
       NODE_COMPILE_CACHE: join(this.folder, '..', 'compiled'),
@@ -96,6 +119,7 @@ export class Machine {
       if (!this.isRunning) throw new Error(`${this.name} ended before it was ready: ${output.slice(-1500)}`);
       return isReady || undefined;
     });
+    start.toMs = Date.now();
   }
 
   /** Sends the signal to the node's process, and waits for it to exit. Resolves to false if it had already exited. */
@@ -144,6 +168,18 @@ export class Machine {
       if (codeOf(error) !== 'ENOENT') throw error;
       return false;
     }
+  }
+
+  /** The node's pauses of at least 200 ms, across all restarts. Injected stalls are among them, but starts are not. */
+  pauses(): Pause[] {
+    const lines = readFileSync(join(this.folder, 'pauses'), 'utf8').split('\n').slice(0, -1);
+    const pauses = lines.map((line) => {
+      const [endMs = 0, ms = 0, cpuMs = 0] = line.split(' ').map(Number);
+      return { endMs, ms, cpuMs };
+    });
+    const isStart = ({ endMs, ms }: Pause): boolean =>
+      this.#starts.some(({ fromMs, toMs }) => endMs - ms >= fromMs && endMs - ms <= toMs);
+    return pauses.filter((pause) => !isStart(pause));
   }
 
   /** Queries the node with TORC.STATUS. Resolves to `undefined` if the query fails. */

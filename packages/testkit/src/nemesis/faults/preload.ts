@@ -5,6 +5,8 @@
  * - `clock`: an offset in ms that is added to the wall clock. The monotonic clock is unaffected, as Torc requires.
  * - `stall`: right after its next write to a data file, the process removes this file and suspends itself.
  * - `routes`: JSON that maps the peer ports of the other nodes to the proxy ports to connect to instead.
+ *
+ * It appends a line to `pauses` whenever the event loop was blocked for long (see `Pause` in `machine.ts`).
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -14,6 +16,8 @@ import process from 'node:process';
 import { isMainThread } from 'node:worker_threads';
 
 const LOOK_MS = 50;
+const MEASURE_MS = 10;
+const MIN_PAUSE_MS = 200;
 const STDERR = 2;
 
 const pathOf = (name: string): string => join(process.env['NEMESIS_CONTROL'] ?? '', name);
@@ -30,6 +34,23 @@ function look(): void {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') process.kill(process.pid, 'SIGKILL');
     throw error;
   }
+}
+
+function recordPauses(): void {
+  const cpuMs = (): number => {
+    const { user, system } = (process as unknown as { threadCpuUsage(): NodeJS.CpuUsage }).threadCpuUsage();
+    return (user + system) / 1000;
+  };
+  let [lastMs, lastCpuMs] = [performance.now(), cpuMs()];
+  const measure = (): void => {
+    const [nowMs, nowCpuMs] = [performance.now(), cpuMs()];
+    if (nowMs - lastMs >= MIN_PAUSE_MS) {
+      const figures = [performance.timeOrigin + nowMs, nowMs - lastMs, nowCpuMs - lastCpuMs];
+      fs.appendFileSync(pathOf('pauses'), `${figures.map(Math.round).join(' ')}\n`);
+    }
+    [lastMs, lastCpuMs] = [nowMs, nowCpuMs];
+  };
+  setInterval(measure, MEASURE_MS).unref();
 }
 
 function shiftClock(): void {
@@ -73,6 +94,7 @@ function dialProxies(): void {
 if (isMainThread) {
   look();
   setInterval(look, LOOK_MS).unref();
+  recordPauses();
   shiftClock();
   stallInWrites();
   dialProxies();

@@ -5,17 +5,24 @@
  * The main faults are drawn from a shuffled list of all fault kinds, so every kind occurs once before any kind occurs
  * twice. Their order depends only on the seed. The number of secondary faults in a round also depends on the machine's
  * speed.
+ *
+ * Before the first round, and after every few rounds, comes a calm period, in which no election may happen.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@torc/base/ports/random';
+import { ElectionWatch } from './election-watch.ts';
 import { FAULTS, type FaultName } from './faults.ts';
 import type { Machine } from './machine.ts';
 import type { NemesisRing } from './ring.ts';
+
+const ROUNDS_PER_CALM = 8;
 
 export interface TroubleOptions {
   readonly faults: readonly FaultName[];
   /** Maximum duration of a stall, cut or other fault. */
   readonly longestMs: number;
+  /** The length of a calm period, or 0 for none. Without faults, one calm period lasts for the whole run. */
+  readonly calmMs: number;
 }
 
 export interface FaultCount {
@@ -33,6 +40,7 @@ export class Trouble {
   readonly log: string[] = [];
   /** Errors that ended fault injection early, such as a node that does not start or a ring that does not converge. */
   readonly failures: string[] = [];
+  readonly elections: ElectionWatch;
   readonly #ring: NemesisRing;
   readonly #options: TroubleOptions;
   readonly #random: Random;
@@ -40,6 +48,7 @@ export class Trouble {
   #rounds: Promise<void> | undefined;
 
   constructor(ring: NemesisRing, random: Random, options: TroubleOptions) {
+    this.elections = new ElectionWatch(ring.machines);
     this.#ring = ring;
     this.#random = random;
     this.#options = options;
@@ -51,7 +60,8 @@ export class Trouble {
   }
 
   begin(): void {
-    if (this.#options.faults.length > 0) this.#rounds = this.#deal().catch((error: unknown) => this.#fail(error));
+    const rounds = this.#options.faults.length > 0 ? this.#deal() : this.#calm(Number.POSITIVE_INFINITY);
+    this.#rounds = rounds.catch((error: unknown) => this.#fail(error));
   }
 
   /** Heals the faults in progress. Afterwards every node is running, unless `failures` is not empty. */
@@ -67,7 +77,8 @@ export class Trouble {
       const draw = this.#random.fork(`round ${round}`);
       const goesOn = await wait(300 + draw.fraction() * 1500, signal);
       for (const crashed of this.#ring.machines.filter(({ isRunning }) => !isRunning)) await crashed.start();
-      if (!goesOn) return;
+      if (goesOn && round % ROUNDS_PER_CALM === 0) await this.#calm(this.#options.calmMs);
+      if (signal.aborted) return;
       if (deck.length === 0) deck = shuffled(this.#options.faults, draw);
       const name = deck.pop() as FaultName;
       const machines = shuffled(this.#ring.machines, draw);
@@ -80,6 +91,12 @@ export class Trouble {
         await beside;
       }
     }
+  }
+
+  async #calm(ms: number): Promise<void> {
+    if (this.#options.calmMs === 0) return;
+    this.log.push(`${new Date().toISOString()} faults pause`);
+    await this.elections.watch(ms, this.#over.signal);
   }
 
   /**

@@ -1,0 +1,99 @@
+/** Clients that send large transactions, scripts and commands, while others read the same keys (`large-keys.ts`). */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Random } from '@torc/base/ports/random';
+import { NemesisClient } from './client.ts';
+import { LARGE_CALLS, type LargeCall, LargeKeys } from './large-keys.ts';
+
+/** The mean pause between the calls of a client, and between the reads that observe them. */
+const THINK_MS = 2000;
+const OBSERVE_MS = 200;
+
+export interface LargeOptions {
+  readonly clients: number;
+  /** The number of members in each of the two sorted sets; a multiple of 400. The other sizes follow from it. */
+  readonly size: number;
+}
+
+export interface LargeCount {
+  answered: number;
+  /** Calls that were rejected, or whose outcome is unknown. */
+  failed: number;
+  slowestMs: number;
+}
+
+export class LargeLoad {
+  readonly counts: ReadonlyMap<LargeCall, LargeCount>;
+  readonly #ports: readonly number[];
+  readonly #random: Random;
+  readonly #keys: readonly LargeKeys[];
+  #loops: Promise<void>[] = [];
+  #isRunning = true;
+
+  constructor(ports: readonly number[], random: Random, { clients, size }: LargeOptions) {
+    this.#ports = ports;
+    this.#random = random;
+    this.#keys = Array.from({ length: clients }, (_, n) => new LargeKeys(`large${n}`, size));
+    this.counts = new Map(LARGE_CALLS.map((name) => [name, { answered: 0, failed: 0, slowestMs: 0 }]));
+  }
+
+  get violations(): string[] {
+    return this.#keys.flatMap(({ violations }) => violations);
+  }
+
+  get hasAnswers(): boolean {
+    return [...this.counts.values()].some(({ answered }) => answered > 0);
+  }
+
+  /** Creates the collections. Call it before faults begin. */
+  async create(): Promise<void> {
+    using client = this.#client('creator', true);
+    for (const keys of this.#keys) await keys.create(client);
+  }
+
+  begin(): void {
+    this.#loops = this.#keys.flatMap((keys, n) => [this.#call(keys, n), this.#observe(keys, n)]);
+  }
+
+  async finish(): Promise<void> {
+    this.#isRunning = false;
+    await Promise.all(this.#loops);
+  }
+
+  /** Runs the final checks, which add to `violations`. Call it after all faults have healed. */
+  async judge(): Promise<void> {
+    using client = this.#client('judge', true);
+    for (const keys of this.#keys) await keys.judge(client);
+  }
+
+  async #call(keys: LargeKeys, index: number): Promise<void> {
+    const random = this.#random.fork(`pauses ${index}`);
+    for (let turn = 0; this.#isRunning; turn += 1) {
+      // Each call has a new connection, and so a random coordinator.
+      using client = this.#client(`caller ${index} ${turn}`, turn % 2 === 0);
+      const name = LARGE_CALLS[(2 * index + turn) % LARGE_CALLS.length] as LargeCall;
+      const count = this.counts.get(name) as LargeCount;
+      const beganMs = performance.now();
+      const outcomes = await keys.call(name, client, this.#ports);
+      for (const outcome of outcomes) count[outcome === 'answered' ? 'answered' : 'failed'] += 1;
+      if (outcomes.includes('answered')) {
+        count.slowestMs = Math.max(count.slowestMs, Math.round(performance.now() - beganMs));
+      }
+      await sleep(random.fraction() * 2 * THINK_MS);
+    }
+  }
+
+  async #observe(keys: LargeKeys, index: number): Promise<void> {
+    const random = this.#random.fork(`reads ${index}`);
+    using client = this.#client(`observer ${index}`, true);
+    while (this.#isRunning) {
+      if (!(await keys.observe(client)) || random.below(20) === 0) client.close();
+      await sleep(random.fraction() * 2 * OBSERVE_MS);
+    }
+  }
+
+  #client(name: string, isStrict: boolean): NemesisClient {
+    const client = new NemesisClient(this.#ports, this.#random.fork(name), isStrict);
+    client.expectsLongRuns = true;
+    return client;
+  }
+}

@@ -1,0 +1,57 @@
+/**
+ * Many clients that send the same large read at once. Replies are compared as bytes, because decoding them would block
+ * this process, which also runs the proxies between the nodes.
+ */
+import { encode, RawClient } from '../clients/raw-client.ts';
+import { type Answer, answerOfError, LARGE_ANSWER_MS } from './client.ts';
+
+const MINUS = 0x2d;
+const LINE_FEED = 0x0a;
+
+/** Returns an answer for each client. One whose reply equals `elements` is `answered`, with a null in its place. */
+export async function readBurst(
+  ports: readonly number[],
+  count: number,
+  command: readonly string[],
+  elements: readonly string[],
+): Promise<Answer[]> {
+  const clients = await Promise.all(
+    Array.from({ length: count }, (_, n) => connect(ports[n % ports.length] as number)),
+  );
+  // A command is encoded like an array reply.
+  const [request, right] = [encode(command), encode(elements)];
+  const unreachable = Promise.resolve<Answer>({ kind: 'unreachable' });
+  return Promise.all(clients.map((client) => (client === undefined ? unreachable : read(client, request, right))));
+}
+
+/** Gives up on a node that does not answer soon, so that a stalled node does not delay the burst. */
+async function connect(port: number): Promise<RawClient | undefined> {
+  const client = await RawClient.connect(port).catch(() => undefined);
+  client?.socket.setTimeout(2000, () => client.socket.destroy());
+  const reply = await client?.command('TORC.LEVEL', 'READ', 'strict').catch(() => undefined);
+  client?.socket.setTimeout(0);
+  if (Array.isArray(reply)) return client;
+  client?.socket.destroy();
+  return undefined;
+}
+
+function read({ closed, socket }: RawClient, request: Buffer, right: Buffer): Promise<Answer> {
+  let answer: Answer = { kind: 'unknown', code: 'no answer' };
+  let received = 0;
+  let error = '';
+  const end = (last: Answer): void => {
+    answer = last;
+    socket.destroy();
+  };
+  socket.removeAllListeners('data').on('data', (chunk: Buffer) => {
+    if (received === 0 && (error !== '' || chunk[0] === MINUS)) {
+      error += chunk.toString();
+      if (chunk.at(-1) === LINE_FEED) end(answerOfError('LRANGE', error.slice(1, -2), true));
+    } else if (!chunk.equals(right.subarray(received, received + chunk.length))) {
+      end({ kind: 'wrong', text: `the reply differs within ${chunk.length} bytes from byte ${received}` });
+    } else if ((received += chunk.length) === right.length) end({ kind: 'answered', reply: null });
+  });
+  socket.setTimeout(LARGE_ANSWER_MS, () => socket.destroy());
+  socket.write(request);
+  return closed.then(() => answer);
+}
