@@ -25,6 +25,9 @@ export const MAX_INLINE_ARGUMENTS: number = MAX_LEADING_KEYS;
 /** The cost of the work between two yields, in the units of `WorkBudget`. */
 export const YIELD_UNITS = 4;
 
+/** The same cost as a size, for `announceBusy`. */
+const YIELD_BYTES = 4096;
+
 export function sliced(steps: (call: Call) => Steps): Pick<Row, 'run'> {
   return { run: (call) => runSteps(call, steps(call)) };
 }
@@ -34,7 +37,8 @@ export function runSteps(call: Call, steps: Steps): void {
   if (call.deferSteps !== undefined) return call.deferSteps(steps);
   const { node } = call;
   if (call.mayRunLong && call.keyspace === node.keyspace) return runWithinBudget(call, steps);
-  while (steps.next().done !== true);
+  // The total is unknown, so the notice to the peers grows with the work. Small work causes none.
+  while (steps.next().done !== true) node.announceBusy(YIELD_BYTES);
 }
 
 /** Counts work of the current run. Throws a `Restart` if the run must not go on in this turn. */

@@ -206,3 +206,54 @@ test('a long command that is sent again after a lost connection continues its fi
   assert.equal(await ring.ask(followers[0], [['TORC.LEVEL', 'WRITE', 'strict'], MSET]), 'OK');
   assert.deepEqual(counts, { starts: 1 });
 });
+
+const MEMBERS = 6000;
+const UNION = ['ZUNIONSTORE', '{k}out', '2', '{k}a', '{k}a'];
+/** With these reads, the work needs more than one slice. */
+const READS = Array.from({ length: 300 }, () => ['EXISTS', 'k']);
+const UNION_SCRIPT = `for i = 1, ${READS.length} do redis.call('EXISTS', KEYS[3]) end
+return {redis.call('ZUNIONSTORE', KEYS[1], 2, KEYS[2], KEYS[2]), redis.call('INCR', KEYS[3])}`;
+
+async function addMembers({ ask, leader }: Ring, key: string): Promise<void> {
+  const pairs = Array.from({ length: MEMBERS }, (_, n) => ['1', `m${n}`]).flat();
+  assert.equal(await ask(leader, [['ZADD', key, ...pairs]]), MEMBERS);
+}
+
+for (const [kind, commands] of [
+  ['transaction', [['MULTI'], ...READS, UNION, ['INCR', 'k'], ['EXEC']]],
+  ['script', [['EVAL', UNION_SCRIPT, '3', '{k}out', '{k}a', 'k']]],
+] satisfies [string, string[][]][]) {
+  test(`a forwarded ${kind} that holds its keys for longer than any deadline runs once`, async (t) => {
+    const ring = await startRing();
+    const { story, leader, followers } = ring;
+    await addMembers(ring, '{k}a');
+    const { engine, holds, workBudget } = story.node(leader).node;
+    const opened = t.mock.method(holds, 'open');
+    t.mock.method(workBudget, 'spend', () => 'long');
+    t.mock.method(engine, 'pause', () => story.world.sleep(holds.any ? 10_000 : 0));
+    const beganMs = story.world.scheduler.nowMs();
+    const reply = await ring.ask(followers[0], commands);
+    assert.deepEqual(Array.isArray(reply) ? reply.slice(-2) : reply, [MEMBERS, 1]);
+    assert.ok(story.world.scheduler.nowMs() - beganMs >= 10_000);
+    assert.equal(opened.mock.callCount(), 1);
+    assert.equal(ring.elections(), 0);
+  });
+}
+
+test('a transaction that cannot run in slices is announced only if its work is large', async (t) => {
+  const ring = await startRing();
+  const { story, leader, followers } = ring;
+  await addMembers(ring, '{k}a');
+  await story.world.pass(1000);
+  const noted = t.mock.method(story.node(followers[0]).peers.busy, 'note');
+  const run = async (limit: number): Promise<void> => {
+    const reads = Array.from({ length: 3 }, () => ['ZINTERCARD', '2', '{k}a', '{k}a', 'LIMIT', String(limit)]);
+    const reply = await ring.ask(leader, [['MULTI'], ['TORC.GET', 'k'], ...reads, ['EXEC']]);
+    assert.equal(Array.isArray(reply) ? reply.at(-1) : reply, limit);
+    await story.world.pass(50);
+  };
+  await run(200);
+  assert.equal(noted.mock.callCount(), 0);
+  await run(MEMBERS);
+  assert.ok(noted.mock.callCount() > 0);
+});
