@@ -147,6 +147,8 @@ export interface Prepared {
 export interface LongWork {
   /** Present if the work runs scripts. The hold is then exclusive. */
   readonly scope?: HoldScope | undefined;
+  /** Whether none of its commands writes. */
+  readonly isReadOnly?: boolean;
   run(run: LongRunContext): Promise<void>;
   /** Called with the final execution of the command, and with the database that is then selected. */
   onApplied?(call: Call, db: number): void;

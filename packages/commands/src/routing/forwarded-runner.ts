@@ -97,7 +97,9 @@ export class ForwardedRunner implements CommandRunner {
     call.partition = partition;
     const command = this.#decode(body);
     const isAdmitted = command !== undefined && this.#admits(partition, command);
-    const waiting = isAdmitted ? execute(call, command, this.#prepared.get(body)) : undefined;
+    // What this node has prepared as the leader is not valid for a run on copies of the records.
+    const prepared = keyspace === node.keyspace ? this.#prepared.get(body) : undefined;
+    const waiting = isAdmitted ? execute(call, command, prepared) : undefined;
     if (waiting !== undefined) return this.#remember(body, waiting);
     if (isAdmitted && this.#kind === FIRST_TAKE) appendResolved(call, command);
     const { outbox } = call.session;

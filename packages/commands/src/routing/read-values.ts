@@ -7,9 +7,9 @@ import { positionOf } from '@torc/base/position';
 import { argsFrom, copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { execute } from '../execute.ts';
 import { holding, type Render } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
+import { runCommand } from '../run-command.ts';
 import { keyArguments } from '../table/keys.ts';
 import { commandBody } from './body.ts';
 import { outcomeReply } from './outcome-reply.ts';
@@ -37,7 +37,7 @@ export function runOnValues(
     call.reads = new Map(replies.map((value, i) => [keys[i] as number, bulkOf(value)]));
     const run: Render = () => {
       call.begin();
-      void execute(call, command, {});
+      runCommand(call, command);
     };
     const heldBytes = replies.reduce((sum, { length }) => sum + length, 0);
     settle(holding(heldBytes, run));

@@ -39,6 +39,8 @@ export function overLimit(problem: string): CommandAborted {
 /** Whether a command is synchronous, and changes nothing but keys. A transaction of such commands can be repeated. */
 export function isRepeatable(call: Call, command: Command): boolean {
   if (command.script !== undefined || command.blocking !== undefined) return true;
+  // A long run has its own session, of which only the selected database is kept.
+  if (command.needsConnection === true && command.selects === undefined) return false;
   return command.runsInScripts && !needsAllKeys(call, command, true);
 }
 

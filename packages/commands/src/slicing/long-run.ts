@@ -54,13 +54,14 @@ export class LongRun implements LongRunContext {
 
   constructor(outer: Call, work: LongWork) {
     const { node, partition, server } = outer;
+    const { scope, isReadOnly = false } = work;
     const session = new Session(new ReplyBuffer(), outer.session.id, outer.session.address);
     session.reply.protocol = outer.reply.protocol;
     session.db = outer.db;
     session.account = outer.session.account;
     session.isChecked = outer.session.isChecked;
     this.#work = work;
-    this.hold = node.holds.open({ partition: outer.ringHost === undefined ? undefined : partition, scope: work.scope });
+    this.hold = node.holds.open({ partition: outer.ringHost === undefined ? undefined : partition, scope, isReadOnly });
     this.call = new Call(server, session, outer.args);
     this.call.keyspace = this.hold.keyspace;
     this.call.partition = partition;

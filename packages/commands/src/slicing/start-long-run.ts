@@ -6,6 +6,7 @@ import type { Command, LongWork, Prepared } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
 import { sharedHoldsOn } from '../held-keys.ts';
 import { RETRY_LONG } from '../restart.ts';
+import { leadingKeys } from '../table/keys.ts';
 import { LongRun } from './long-run.ts';
 
 const TOO_MANY = `BUSY ${MAX_HOLDS} long scripts are running on this node: wait, or end them with SCRIPT KILL`;
@@ -16,16 +17,22 @@ export function startLongRun(call: Call, command: Command, hasWaited: boolean): 
   const work = command.longWork?.(call) ?? commandWork(call, command);
   const isExclusive = work.scope !== undefined;
   if (isExclusive && node.holds.areAllBusy) return Promise.resolve({ failure: new CommandAborted(TOO_MANY) });
+  // A hold that writes would outdate this run, and a write that waits must not be overtaken.
   const wait =
     node.holds.waitForVacancy(isExclusive, hasWaited) ??
-    sharedHoldsOn(call, command).find(({ isAwaited }) => isAwaited)?.waited;
-  return wait?.then(() => RETRY_LONG) ?? node.whileOpen(new LongRun(call, work).complete());
+    sharedHoldsOn(call, command).find(({ isReadOnly, isAwaited }) => !isReadOnly || isAwaited)?.waited;
+  if (wait !== undefined) return wait.then(() => RETRY_LONG);
+  const run = new LongRun(call, work);
+  // Other runs that are woken in this turn must already find the keys held.
+  if (!isExclusive) for (const key of leadingKeys(command, call)) run.hold.include(key);
+  return node.whileOpen(run.complete());
 }
 
 function commandWork(outer: Call, command: Command): LongWork {
   const { isForwarded, isWoken } = outer;
   const args = copyArgs(outer.args);
   return {
+    isReadOnly: !command.writes,
     run(run) {
       run.call.args = args;
       run.call.isForwarded = isForwarded;

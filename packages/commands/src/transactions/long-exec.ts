@@ -15,6 +15,7 @@ export function transactionWork(outer: Call): LongWork {
   const hasScripts = transaction.queue.some(({ command }) => command.script !== undefined);
   return {
     scope: hasScripts ? holdScopeOf(outer) : undefined,
+    isReadOnly: !hasScripts && !transaction.queue.some(({ command }) => command.writes),
     run: (run) => runQueue(run, transaction),
     onApplied({ session }, db) {
       session.transaction = undefined;

@@ -1,6 +1,7 @@
 /**
  * On a standalone node that reports expiries as keyspace events, deletes the expired values that commands have read.
  * Their events then precede those of the command, as in Redis. A leader does this while it executes the command.
+ * Every node also reports such values to its holds.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
@@ -11,7 +12,7 @@ import { EXPIRIES } from '../pubsub/keyspace-events.ts';
 /** Further keys are left to background expiry. */
 const MAX_KEYS = 1024;
 
-type Parts = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'broker' | 'expirer' | 'recordStore'>;
+type Parts = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'broker' | 'expirer' | 'recordStore' | 'holds'>;
 
 export class FoundExpiries {
   readonly #parts: Parts;
@@ -22,7 +23,10 @@ export class FoundExpiries {
   constructor(parts: Parts, isStandalone: () => boolean) {
     this.#parts = parts;
     this.#isStandalone = isStandalone;
-    parts.recordStore.expiries.onFound = (key) => this.#add(key);
+    parts.recordStore.expiries.onFound = (key, expiresAtMs) => {
+      for (const hold of parts.holds.all) hold.noteExpired(key, expiresAtMs);
+      this.#add(key);
+    };
   }
 
   /** Call between two commands. Without a call, the values are deleted in the next turn. */

@@ -24,7 +24,7 @@ export type ExpiryCause = 'key' | 'fields';
 
 export class ExpiryWatch {
   /** Called when a read has found an expired value. It must not write, and the key is valid only during the call. */
-  onFound: ((key: EngineKey) => void) | undefined;
+  onFound: ((key: EngineKey, expiresAtMs: number) => void) | undefined;
   /** Called when a write has replaced an expired value. */
   onReplaced: (key: EngineKey, cause: ExpiryCause) => void = () => {};
   readonly #clock: ExpiryClock;

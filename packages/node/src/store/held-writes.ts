@@ -1,7 +1,7 @@
 /** The write set of a hold (`hold.ts`). It outlasts the slices that use it, and remembers the keys that they access. */
 import type { TorcRecord } from '@torc/base/record/record';
 import type { VersionVector } from '@torc/base/record/version-vector';
-import type { Identity } from '@torc/collections/pages/page-store';
+import type { CollectionId, Identity } from '@torc/collections/pages/page-store';
 import type { Collection } from '@torc/collections/collection';
 import type { Shape } from '@torc/collections/shape';
 import type { EngineKey } from '@torc/storage/key';
@@ -33,6 +33,10 @@ class HashValues {
 export class HeldWrites extends WriteSet {
   protected override readonly copiesPages = true;
   readonly created: NewCollection[] = [];
+  /** Whether a key that was passed to `noteExpired` has been accessed, before or after that call. */
+  hasAccessedExpired = false;
+  readonly #expiredHashes = new HashValues();
+  readonly #trimmed: { readonly db: number; readonly id: CollectionId }[] = [];
   readonly #hashes = new HashValues();
   readonly #positions = new HashValues();
   readonly #store: RecordStore;
@@ -47,24 +51,29 @@ export class HeldWrites extends WriteSet {
     return this.#positions.has(key.position) && this.#hashes.has(this.#store.hashOf(key));
   }
 
+  noteExpired(key: EngineKey): void {
+    this.#expiredHashes.add(this.#store.hashOf(key));
+    if (this.hasAccessed(key)) this.hasAccessedExpired = true;
+  }
+
   override read(key: EngineKey, into: ReadView): boolean {
-    this.#access(key);
+    this.access(key);
     return super.read(key, into);
   }
 
   override record(key: EngineKey): TorcRecord | undefined {
-    this.#access(key);
+    this.access(key);
     return super.record(key);
   }
 
   /** A write also depends on the stored record, whose timestamp it must exceed. */
   override write(key: EngineKey, next: NextVersion, context?: VersionVector): void {
-    this.#access(key);
+    this.access(key);
     super.write(key, next, context);
   }
 
   override newCollection(key: EngineKey, shape: Shape): Collection {
-    this.#access(key);
+    this.access(key);
     return super.newCollection(key, shape);
   }
 
@@ -72,6 +81,11 @@ export class HeldWrites extends WriteSet {
     const identity = super.newIdentity(db, position);
     this.created.push({ db, identity });
     return identity;
+  }
+
+  /** The collector must not look for the detached pages before they are stored. */
+  override detached(db: number, id: CollectionId): void {
+    this.#trimmed.push({ db, id });
   }
 
   /** Only the pages of collections that had no pages before can be stored early. */
@@ -84,10 +98,13 @@ export class HeldWrites extends WriteSet {
 
   store(): void {
     super.apply();
+    for (const { db, id } of this.#trimmed) super.detached(db, id);
   }
 
-  #access(key: EngineKey): void {
-    this.#hashes.add(this.#store.hashOf(key));
+  access(key: EngineKey): void {
+    const hash = this.#store.hashOf(key);
+    if (this.#expiredHashes.has(hash)) this.hasAccessedExpired = true;
+    this.#hashes.add(hash);
     this.#positions.add(key.position);
   }
 }

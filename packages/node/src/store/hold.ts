@@ -37,6 +37,8 @@ export interface HoldPlace {
   readonly partition?: number | undefined;
   /** Makes the hold exclusive. */
   readonly scope?: HoldScope | undefined;
+  /** Whether none of its commands writes. */
+  readonly isReadOnly?: boolean;
 }
 
 export interface HoldParts {
@@ -58,6 +60,7 @@ const MAX_EXPIRED_KEYS = 4096;
 export class Hold {
   readonly partition: number | undefined;
   readonly scope: HoldScope | undefined;
+  readonly isReadOnly: boolean;
   /** The time by which the hold's commands decide expiry. */
   readonly wallMs: number;
   /** Reads the node's records, and buffers writes until `apply`. Use it only inside `run`. */
@@ -79,10 +82,11 @@ export class Hold {
   #built: readonly NewCollection[] = [];
   #wake: () => void = () => {};
 
-  constructor(parts: HoldParts, { partition, scope }: HoldPlace) {
+  constructor(parts: HoldParts, { partition, scope, isReadOnly = false }: HoldPlace) {
     this.#parts = parts;
     this.partition = partition;
     this.scope = scope;
+    this.isReadOnly = isReadOnly;
     this.#writes = new HeldWrites(parts.recordStore);
     this.keyspace = new Keyspace(this.#writes);
     this.wallMs = parts.expiryClock.wallMs();
@@ -94,8 +98,9 @@ export class Hold {
     return this.scope !== undefined;
   }
 
-  /** Whether the hold is open, and nothing that it may have read has been rolled back. */
+  /** Whether the hold is open, and nothing that it may have read has been rolled back or found expired. */
   get isValid(): boolean {
+    if (this.#writes.hasAccessedExpired) return false;
     return this.end === undefined && this.#parts.recordStore.lineageFloor === this.#lineageFloor;
   }
 
@@ -107,6 +112,16 @@ export class Hold {
   /** Only an exclusive hold covers whole positions. */
   coversPosition(bucket: number, position: number): boolean {
     return bucket < FIRST_SYSTEM_BUCKET && this.scope?.covers(bucket, position) === true;
+  }
+
+  /** Holds a key before the first access to it. */
+  include(key: EngineKey): void {
+    this.#writes.access(key);
+  }
+
+  /** Called when a read has found a key expired. A hold for which it is still live could bring it back. */
+  noteExpired(key: EngineKey, expiresAtMs: number): void {
+    if (!this.isReadOnly && expiresAtMs > this.wallMs) this.#writes.noteExpired(key);
   }
 
   /** Runs one slice of work, which uses `keyspace`. If it throws, its writes are dropped. */

@@ -33,6 +33,8 @@ export class KeyHolds {
   readonly #exclusiveQueue: TurnQueue;
   readonly #sharedQueue: TurnQueue;
   #isStopped = false;
+  /** Whether a hold has ended in this turn. Its waiters then go before the next command of its client's pipeline. */
+  #isWaking = false;
   #keepsOpen = false;
   readonly #onWrite = (key: EngineKey): void => {
     if (this.#keepsOpen) return;
@@ -53,7 +55,7 @@ export class KeyHolds {
   /** Returns a promise if a new hold must wait. `hasWaited` keeps the place of a caller that has waited before. */
   waitForVacancy(isExclusive: boolean, hasWaited: boolean): Promise<void> | undefined {
     const queue = isExclusive ? this.#exclusiveQueue : this.#sharedQueue;
-    const mayOpen = this.#vacancies(isExclusive) > 0 && (hasWaited || queue.length === 0);
+    const mayOpen = this.#vacancies(isExclusive) > 0 && (hasWaited || (queue.length === 0 && !this.#isWaking));
     return mayOpen ? undefined : queue.wait(hasWaited);
   }
 
@@ -67,6 +69,8 @@ export class KeyHolds {
     const busyTimer = place.scope === undefined ? undefined : this.#parts.clock.setTimer(this.busyMs, onBusy);
     const onClosed = (): void => {
       busyTimer?.cancel();
+      this.#isWaking = true;
+      this.#parts.clock.onTurnEnd(() => (this.#isWaking = false));
       this.#setAll(this.all.filter((other) => other !== hold));
       queue.schedule();
     };

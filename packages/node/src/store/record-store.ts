@@ -191,7 +191,7 @@ export class RecordStore {
     const expiresAtMs = words === undefined ? winnerExpiresAtMs(bytes, start) : winnerExpiresIn(words, start);
     if (this.hasExpired(expiresAtMs)) {
       this.running.foundExpired(key);
-      this.expiries.onFound?.(key);
+      this.expiries.onFound?.(key, expiresAtMs);
       return this.#readBehindWinner(key, into);
     }
     if (expiresAtMs !== 0) this.expiries.foundAlive(expiresAtMs);

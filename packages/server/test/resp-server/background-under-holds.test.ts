@@ -75,3 +75,15 @@ test('a key expires under a script that began after its expiry, and the script g
   await world.scheduler.runFor(2000);
   assert.deepEqual([world.node.engine.valueCount(0), hold.end], [1, undefined]);
 });
+
+test('the part of a collection that a long transaction has trimmed is freed after the transaction', async () => {
+  const world = await worldWithList();
+  await fill(world, '{t}big', 10);
+  await ask(world, 'MULTI', 'LTRIM {t}big 0 5999', ...Array.from({ length: 20 }, () => LONG_READ), 'EXEC');
+  await world.scheduler.runFor(1000);
+  const pages = pagesOf(world);
+  await ask(world, 'DEL {t}big');
+  await fill(world, '{t}big', 6);
+  await world.scheduler.runFor(1000);
+  assert.ok(pages < 1.5 * pagesOf(world), `${pages} pages are left of a list that needs ${pagesOf(world)}`);
+});

@@ -1,6 +1,9 @@
 /** Large commands, transactions and scripts continue over many turns, on one node with virtual time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { argsFrom } from '@torc/commands/args';
+import { commandBody } from '@torc/commands/routing/body';
+import { ForwardedRunner } from '@torc/commands/routing/forwarded-runner';
 import { PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
 
@@ -153,3 +156,59 @@ for (const [clockName, workerRuns] of [
     assert.equal(world.probe.counts.get('script: runs in a worker'), workerRuns);
   });
 }
+
+for (const [order, queue] of [
+  ['before', ['PERSIST k', 'ZUNIONSTORE out 2 a b']],
+  ['after', ['ZUNIONSTORE out 2 a b', 'PERSIST k']],
+] as const) {
+  test(`a key that a reader has found expired is not revived by a PERSIST ${order} a long command`, async () => {
+    const world = await worldWithSets();
+    await ask(world, 'SET k v PX 10');
+    const client = start(world, 'MULTI', ...queue, 'EXEC');
+    await world.scheduler.runFor(15);
+    assert.deepEqual(await ask(world, 'GET k'), ['nothing']);
+    assert.ok(world.node.holds.any);
+    await answered(world, client, 4);
+    assert.deepEqual(await ask(world, 'GET k', 'ZCARD out'), ['nothing', '6000']);
+  });
+}
+
+test('a large transaction keeps the consistency level that it sets', async () => {
+  const world = await worldWithSets();
+  const replies = await ask(
+    world,
+    'MULTI',
+    'ZUNIONSTORE out 2 a b',
+    'TORC.LEVEL WRITE all',
+    'EXEC',
+    'TORC.LEVEL READ one',
+  );
+  assert.match(replies[4] ?? '', /write\W+all/);
+});
+
+for (const [kind, command, reply] of [
+  ['long read', 'ZINTERCARD 2 a a', '3000'],
+  ['short write', 'EXPIRE a 1000', '1'],
+] as const) {
+  test(`a ${kind} is not starved by pipelines of long writes to its key`, async () => {
+    const world = await worldWithSets();
+    const writes = Array.from({ length: 20 }, () => `ZADD a ${words(300, (n) => `${n} a${n}`)} 1 a0`);
+    const writers = Array.from({ length: 2 }, () => start(world, ...writes));
+    await world.scheduler.runFor(2);
+    assert.deepEqual(await ask(world, command), [reply]);
+    assert.ok(writers.every(({ replies }) => replies.length < 5));
+    for (const writer of writers) await answered(world, writer, writes.length);
+  });
+}
+
+test('a command that runs without a leader does not apply what it has prepared under one', async () => {
+  const world = await RespWorld.open();
+  const { info } = world.server;
+  const runner = new ForwardedRunner(info, info.table);
+  const body = commandBody(argsFrom(['MSET', ...words(5000, (n) => `k${n} v`).split(' ')]), 0, 2);
+  await world.scheduler.settle(Promise.resolve(runner.run(body, 0, 0)));
+  assert.ok(world.node.holds.any);
+  const copies = world.node.holds.open({});
+  copies.run(() => assert.ok(!(runner.run(body, 0, 0, copies.keyspace) instanceof Promise)));
+  assert.equal(world.node.engine.valueCount(0), 0);
+});

@@ -257,3 +257,13 @@ test('a transaction that cannot run in slices is announced only if its work is l
   await run(MEMBERS);
   assert.ok(noted.mock.callCount() > 0);
 });
+
+test('LCS across slots is answered while a long script runs on its coordinator', async () => {
+  const { story, followers, ask } = await startRing();
+  const [coordinator] = followers;
+  const other = Array.from({ length: 20 }, (_, n) => `other${n}`).find((key) => story.leader(key) !== coordinator);
+  assert(other !== undefined);
+  await ask(coordinator, [['MSET', 'k', 'abcd', other, 'xbcx']]);
+  story.node(coordinator).node.holds.open({ scope: { covers: () => true } });
+  assert.equal(await ask(coordinator, [['LCS', 'k', other, 'LEN']]), 2);
+});
