@@ -161,7 +161,10 @@ export interface LongRunContext {
   readonly hold: Hold;
   /** Runs the only command of the run, whose arguments are in `call`. If it throws, the run fails. */
   command(command: Command): Promise<void>;
-  /** Runs a command of a transaction or script. If it fails, only its own writes are dropped, and it gets an error. */
+  /**
+   * Runs a command of a transaction or script. If it fails, only its own writes are dropped, and it gets an error. But
+   * if the disk or the memory has become full, the whole run fails, so that no transaction is applied in part.
+   */
   nested(call: Call, command: Command): Promise<void>;
   /** Runs a generator to its end. */
   steps(steps: Generator<void, void, void>): Promise<void>;

@@ -152,3 +152,8 @@ export function abandonedReply(isRead: boolean): string {
     ? 'UNAVAILABLE this node stopped leading before the read could be answered: try again'
     : 'UNKNOWN this node stopped leading before the commit: the write may or may not be applied';
 }
+
+/** Whether the node rejects writes for the time being, whatever their arguments. */
+export function isNodeRefusal(error: unknown): boolean {
+  return error instanceof Refusal && ['disk-full', 'memory-full', 'stopped'].includes(error.code);
+}

@@ -5,7 +5,7 @@
  * An error that a command gives because of its arguments or its data goes to the script. If instead the node cannot
  * serve the command, or the script has written too much, the script is aborted and all its writes are dropped.
  */
-import { DamageError, DiskError, Refusal } from '@torc/base/errors';
+import { DamageError, DiskError } from '@torc/base/errors';
 import { MAX_CHANGE_BYTES, TooManyChanges } from '@torc/node/store/running-command';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { loggedDenial } from '../acl/access-check.ts';
@@ -14,7 +14,7 @@ import type { Account, Denial } from '../acl/rights.ts';
 import { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { arityFits, subcommandOf } from '../dispatch.ts';
-import { CommandAborted, failureText, needsUpgrade } from '../errors.ts';
+import { CommandAborted, failureText, isNodeRefusal, needsUpgrade } from '../errors.ts';
 import { blockingCommand } from '../held-keys.ts';
 import { KEY_IS_HELD } from '../restart.ts';
 import { Session } from '../session.ts';
@@ -171,6 +171,5 @@ function needsAllKeys(call: Call, { begin, mayQueue, onRing, readsEngine }: Comm
 }
 
 function isNodeFailure(failure: unknown): boolean {
-  if (failure instanceof Refusal) return ['disk-full', 'memory-full', 'stopped'].includes(failure.code);
-  return failure instanceof DamageError || failure instanceof DiskError;
+  return isNodeRefusal(failure) || failure instanceof DamageError || failure instanceof DiskError;
 }

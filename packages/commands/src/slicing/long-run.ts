@@ -11,7 +11,7 @@ import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { Call } from '../call.ts';
 import type { Command, LongRunContext, LongWork, Prepared } from '../command.ts';
-import { CommandAborted, failureText } from '../errors.ts';
+import { CommandAborted, failureText, isNodeRefusal } from '../errors.ts';
 import { waitForWrite } from '../key-access.ts';
 import { loadKeys } from '../load-keys.ts';
 import { RETRY } from '../restart.ts';
@@ -107,7 +107,7 @@ export class LongRun implements LongRunContext {
     try {
       await this.#execute(call, command);
     } catch (error) {
-      if (failureText(error) === undefined) throw error;
+      if (failureText(error) === undefined || isNodeRefusal(error)) throw error;
       rollBack();
       outbox.truncate(size);
       fail(call, command, error);

@@ -1,7 +1,7 @@
 /** Runs the queue of a transaction as a long run (`slicing/long-run.ts`). */
 import type { Call } from '../call.ts';
 import type { Command, LongRunContext, LongWork } from '../command.ts';
-import { failureText } from '../errors.ts';
+import { failureText, isNodeRefusal } from '../errors.ts';
 import { fail } from '../run-command.ts';
 import { holdScopeOf } from '../scripting/script-scope.ts';
 import { runInWorker } from '../scripting/worker-run.ts';
@@ -55,7 +55,7 @@ async function runScript(run: LongRunContext, command: Command): Promise<void> {
   try {
     await runInWorker(run, command);
   } catch (error) {
-    if (failureText(error) === undefined) throw error;
+    if (failureText(error) === undefined || isNodeRefusal(error)) throw error;
     fail(run.call, command, error);
   }
 }

@@ -1,6 +1,7 @@
 /** Large commands, transactions and scripts continue over many turns, on one node with virtual time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Refusal } from '@torc/base/errors';
 import { argsFrom } from '@torc/commands/args';
 import { commandBody } from '@torc/commands/routing/body';
 import { ForwardedRunner } from '@torc/commands/routing/forwarded-runner';
@@ -212,3 +213,21 @@ test('a command that runs without a leader does not apply what it has prepared u
   copies.run(() => assert.ok(!(runner.run(body, 0, 0, copies.keyspace) instanceof Promise)));
   assert.equal(world.node.engine.valueCount(0), 0);
 });
+
+for (const [kind, last] of [
+  ['command', 'INCR n'],
+  ['script', evalOf("return redis.call('INCR', 'n')")],
+] as const) {
+  test(`a long transaction writes nothing if the disk is full for one ${kind} of it`, async (t) => {
+    const world = await worldWithSets();
+    const { engine } = world.node;
+    const client = start(world, 'MULTI', 'SET first 1', 'ZINTERCARD 2 a a', last, 'ZINTERCARD 2 a a', 'EXEC');
+    await world.scheduler.runFor(5);
+    const admit = t.mock.method(engine, 'admit', () => {
+      admit.mock.restore();
+      throw new Refusal('disk-full', 'the disk is full');
+    });
+    assert.match((await answered(world, client, 6))[5] ?? '', /^EXECABORT.*DISKFULL/);
+    assert.deepEqual(await ask(world, 'EXISTS first n'), ['0']);
+  });
+}
