@@ -109,7 +109,7 @@ export class Leadership {
     this.#context = context;
     this.#leader = new Leader(context, (leader) => new CatchUpSender(context, leader));
     this.#follower = new Follower(context, this.#leader, (replica, released) =>
-      this.#elections.startElection(replica, released),
+      this.#elections.startElection(replica, 'hand-over', released),
     );
     this.#elections = new Elections(context, this.#leader, this.#follower);
     this.#backlogs = new BacklogKeeper(context, this.#leader);
@@ -150,7 +150,7 @@ export class Leadership {
     // If this node was the leader or a candidate under the previous replica set, start an election immediately. The
     // node need not wait for its own leader lease to expire, because that lease only stops followers from voting for
     // other nodes.
-    if (goesOn) this.#elections.startElection(replica, undefined);
+    if (goesOn) this.#elections.startElection(replica, 'placement');
     this.#elections.onPlacement(replica);
   }
 

@@ -5,6 +5,7 @@
 import type { Probe } from '@torc/base/ports/probe';
 import { BusyNodes } from '../failure/busy-nodes.ts';
 import type { Comparison, Copies, Tables } from './changes.ts';
+import type { ElectionCause } from './election/election-cause.ts';
 import { type Flaws, flawsOf } from './flaws.ts';
 import { Horizon } from './horizon.ts';
 import { IncomingStream } from './follower/incoming-stream.ts';
@@ -72,6 +73,8 @@ export interface ProtocolParts {
    * full copy was interrupted (`aborted`).
    */
   readonly onCatchUp?: (outcome: 'equal' | 'complete' | 'aborted') => void;
+  /** Called when this node starts an election. */
+  readonly onElection?: (cause: ElectionCause) => void;
   /** Whether the local copy has a damaged block that has not been discarded yet. */
   readonly isDamaged?: (partition: number) => boolean;
   /**
@@ -127,6 +130,7 @@ export class ProtocolContext {
   readonly probe: Probe;
   readonly stamp: () => number;
   readonly onCatchUp: ProtocolParts['onCatchUp'];
+  readonly onElection: ProtocolParts['onElection'];
   readonly isDamaged: (partition: number) => boolean;
   readonly compare: (partition: number, follower: number) => Comparison;
   readonly pace: (kind: PacedWork, work: () => void) => boolean;
@@ -198,6 +202,7 @@ export class ProtocolContext {
     this.probe = probe;
     this.stamp = stamp;
     this.onCatchUp = onCatchUp;
+    this.onElection = parts.onElection;
     this.isDamaged = isDamaged ?? (() => false);
     this.flaws = flawsOf(probe);
     this.nowMs = nowMs;

@@ -89,7 +89,7 @@ export class Replica {
    * The pre-vote that this replica is running, if any. A pre-vote changes no term, so the replica keeps its role
    * meanwhile.
    */
-  preVote: { readonly term: Term; readonly votes: Set<number> } | undefined;
+  preVote: { readonly term: Term; readonly votes: Set<number>; readonly sinceMs: number } | undefined;
   /**
    * Whether this replica has already skipped one chance to start an election. A replica that is unfit to lead skips one
    * election timeout, so that another replica can campaign first.

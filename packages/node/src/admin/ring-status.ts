@@ -2,6 +2,7 @@
  * One member's view of the cluster, as plain data. The field names are public, and some use older terms: `seats` are
  * replicas, `filling` is rebuilding, `exchanges` are catch-ups, and `standing` is the recovery status.
  */
+import { ELECTION_CAUSES } from '@torc/cluster/replication/election/election-cause';
 import { type DcOut, dcsOutOf, quiescedOf } from '@torc/cluster/topology/out-of-service';
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { Topology } from '@torc/cluster/topology/topology';
@@ -69,6 +70,8 @@ export interface LeaderStatus {
   readonly frames?: { readonly last: number; readonly replicated: number };
   /** The number of times that this node has become leader of a partition since it started. */
   readonly terms: number;
+  /** The elections that this node has started, by cause, including those that it lost. Absent before release 0.3. */
+  readonly elections?: Readonly<Record<string, number>>;
   /** The number of hinted writes that this node holds until a leader has committed them. */
   readonly hints: number;
   /** The number of commands since startup that fell back to being served without a leader. */
@@ -158,6 +161,7 @@ export function leaderStatus({ leaders, ring, router }: Member): LeaderStatus {
     differing: named(antiEntropy.differences.counts),
     frames: appends,
     terms: leaders.counts.terms,
+    elections: Object.fromEntries(ELECTION_CAUSES.map((cause) => [cause, leaders.counts.elections.get(cause) ?? 0])),
     hints: hintCount,
     sloppyCommands: router.sloppyCommands,
   };

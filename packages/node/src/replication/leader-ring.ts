@@ -80,14 +80,23 @@ export interface ReplicationObserver {
   onSplit(): void;
 }
 
+/** Counters since startup. */
+interface ReplicationCounts {
+  /** The terms that this node has led. */
+  terms: number;
+  /** The elections that this node has started, by cause. */
+  readonly elections: Map<string, number>;
+  /** The catch-ups of this node's replicas, by outcome. */
+  readonly catchUps: Map<string, number>;
+}
+
 export class LeaderRing {
   readonly copies: EngineCopies;
   readonly appends: AppendBatches;
   readonly recovery: Recovery;
   readonly antiEntropy: AntiEntropy;
   readonly transfers: Transfers;
-  /** Counters since startup: the terms that this node has led, and the catch-ups of its replicas, by outcome. */
-  readonly counts: { terms: number; readonly catchUps: Map<string, number> } = { terms: 0, catchUps: new Map() };
+  readonly counts: ReplicationCounts = { terms: 0, elections: new Map(), catchUps: new Map() };
   readonly #parts: LeaderRingParts;
   readonly #lifecycle = new Lifecycle();
   readonly #placing: Placing;
@@ -286,11 +295,12 @@ export class LeaderRing {
 
   #createProtocol(): Leadership {
     const { clock, node, peers, probe, ring } = this.#parts;
-    const { catchUps } = this.counts;
+    const { catchUps, elections } = this.counts;
     const parts: ProtocolParts = {
       node: node.identity.actor,
       boot: ring.epoch * BOOTS_PER_EPOCH + node.identity.boot,
       isDamaged: (partition: number): boolean => this.recovery.damage.has(partition),
+      onElection: (cause: string): void => void elections.set(cause, (elections.get(cause) ?? 0) + 1),
       onCatchUp: (outcome: string): void => void catchUps.set(outcome, (catchUps.get(outcome) ?? 0) + 1),
       compare: (partition: number, follower: number): Comparison => this.antiEntropy.compare(partition, follower),
       pace: (kind: PacedWork, work: () => void): boolean => node.pacer.attempt(kind, work),

@@ -127,6 +127,11 @@ export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
     help: 'Times that this node became the leader of a partition. Normally constant unless a node fails, stops or becomes unreachable.',
     read: ({ leaders }) => leaders.terms,
   },
+  torc_leader_elections_total: {
+    help: 'Elections that this node started, by cause. hand-over: planned, for a stop or to balance load; placement: the replicas changed; silent-leader: the leader did not respond; no-leader: it disconnected or stepped down.',
+    labels: ['cause'],
+    read: ({ leaders }) => Object.entries(leaders.elections ?? {}).map(([cause, count]) => [{ cause }, count]),
+  },
   torc_leader_hints: {
     help: 'Writes stored on this node as hints until a leader commits them. Grows while no majority is reachable.',
     read: ({ leaders }) => leaders.hints,

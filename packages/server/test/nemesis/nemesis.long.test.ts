@@ -77,7 +77,7 @@ test('a stall in a calm period is reported as an election without a fault', {
   }
   stalled?.signal('SIGCONT');
   await until('the election is reported', 120_000, () =>
-    elections.unprovoked.find((line) => /n[23] became leader/.test(line)),
+    elections.unprovoked.find((line) => /n[23] became leader .*(silent|no)-leader/.test(line)),
   );
   await until('the pause is recorded', 120_000, () => stalled?.pauses().at(-1));
   over.abort();

@@ -9,7 +9,8 @@
  *    replica has every committed entry.
  * 6. An idle leader does not renew its lease, but a node that rejoins must not be able to depose it. So a leader that
  *    receives a pre-vote request sends its followers a heartbeat. Followers wait one lease period for that heartbeat
- *    before they grant the pre-vote. They refuse it while the leader is in a long turn that it has announced.
+ *    before they grant the pre-vote. They refuse it while the leader is in a long turn that it has announced, or is
+ *    waiting for their disk. A follower abandons its own pre-vote once it hears from the leader.
  *
  * Election timeouts are staggered so that a partition's preferred leader times out first. Raft, which has no preferred
  * leader, randomises them instead.
@@ -31,6 +32,7 @@ import {
 import { comparePositions } from '../position.ts';
 import type { Replica } from '../replica.ts';
 import { compareTerms, type Term, termAfter } from '../term.ts';
+import type { ElectionCause } from './election-cause.ts';
 
 export class Elections {
   readonly #context: ProtocolContext;
@@ -104,19 +106,20 @@ export class Elections {
       if (replica.role.kind === 'leaderless') replica.role.dueMs = nowMs + waitMs + turnMs;
       return;
     }
-    if (replica.votesNeeded === 1) return this.startElection(replica, undefined);
+    if (replica.votesNeeded === 1) return this.startElection(replica, 'no-leader');
     const term = this.#nextTerm(replica);
-    replica.preVote = { term, votes: new Set([node]) };
+    replica.preVote = { term, votes: new Set([node]), sinceMs: nowMs };
     this.#requestVotes(replica, term, true, undefined);
   }
 
   /** Starts an election. `released` is the term of a leader that has handed over to this node, if any. */
-  startElection(replica: Replica, released: Term | undefined): void {
+  startElection(replica: Replica, cause: ElectionCause, released?: Term): void {
     const { leaseMs } = this.#context.options;
     replica.preVote = undefined;
     if (!this.#isEligible(replica)) return;
     const term = this.#nextTerm(replica);
     assert(compareTerms(term, replica.promised) > 0, 'I1: every election has a new term');
+    this.#context.onElection?.(cause);
     this.#follower.promise(replica, term);
     const dueMs = this.#context.nowMs + this.#context.electionMs(replica) + leaseMs * replica.rank(this.#context.node);
     replica.role = { kind: 'candidate', term, votes: new Map(), dueMs };
@@ -173,7 +176,8 @@ export class Elections {
    * Returns how many more ms this node refuses the candidate's pre-vote. The delay gives the current leader time to
    * prove that it is alive, so that a returning node cannot depose it.
    */
-  #stickinessMs({ preVote, role }: Replica, candidate: number): number {
+  #stickinessMs(replica: Replica, candidate: number): number {
+    const { role } = replica;
     const { busy, flaws, nowMs, options, timeouts } = this.#context;
     if (flaws.leaseIgnored) return 0;
     if (role.kind === 'leader') {
@@ -183,8 +187,8 @@ export class Elections {
       return options.leaseMs;
     }
     if (role.kind !== 'follower' || role.incoming.from === candidate) return 0;
-    if (busy.isBusy(role.incoming.from, nowMs)) return options.leaseMs;
-    if (preVote !== undefined) return 0;
+    if (busy.isBusy(role.incoming.from, nowMs) || role.incoming.owesAck) return options.leaseMs;
+    if (pendingPreVote(replica) !== undefined) return 0;
     const { leaseEndMs } = role.incoming;
     if (nowMs < leaseEndMs) return leaseEndMs - nowMs;
     let doubt = this.#doubted.get(role.incoming);
@@ -220,11 +224,13 @@ export class Elections {
   #onVote(from: number, { partition, term, isPreVote, inventory }: Vote): void {
     const replica = this.#context.replicas.get(partition);
     if (replica === undefined) return;
-    const { preVote, role } = replica;
+    const { role } = replica;
     if (isPreVote) {
+      const preVote = pendingPreVote(replica);
       if (preVote === undefined || compareTerms(preVote.term, term) !== 0) return;
       preVote.votes.add(from);
-      if (preVote.votes.size >= replica.votesNeeded) this.startElection(replica, undefined);
+      if (preVote.votes.size < replica.votesNeeded) return;
+      this.startElection(replica, role.kind === 'follower' ? 'silent-leader' : 'no-leader');
       return;
     }
     if (inventory === undefined || role.kind !== 'candidate' || compareTerms(role.term, term) !== 0) return;
@@ -275,4 +281,10 @@ export class Elections {
   #nextTerm({ highestSeen, placement }: Replica): Term {
     return termAfter(highestSeen, placement.number, this.#context.node);
   }
+}
+
+/** Returns the replica's pre-vote, unless its leader has sent an append since the pre-vote began. */
+function pendingPreVote({ preVote, role }: Replica): Replica['preVote'] {
+  if (preVote === undefined || role.kind !== 'follower') return preVote;
+  return role.incoming.owesAck || role.incoming.leaseEndMs > preVote.sinceMs ? undefined : preVote;
 }

@@ -171,6 +171,39 @@ test('a replica that has lost contact does not depose an idle leader', () => {
   assert.deepEqual([group.serves(0), group.termOf(1)], [true, term(1, 0)]);
 });
 
+test('a follower that once suspected its leader still waits for proof that it is alive', () => {
+  const group = RaftGroup.elected();
+  group.suspectLeader(1);
+  group.pass(60 * LEASE_MS);
+  group.drops = ({ from, to }) => from === 0 && to === 2;
+  group.suspectLeader(2);
+  group.pass(5 * LEASE_MS);
+  assert.deepEqual([group.serves(0), group.termOf(1)], [true, term(1, 0)]);
+});
+
+test('a pre-vote that is granted after the candidate has heard from its leader starts no election', () => {
+  const group = RaftGroup.elected();
+  group.suspectLeader(2);
+  group.pass(10);
+  const vote = { partition: 0, term: term(2, 2), isPreVote: true, inventory: undefined };
+  group.deliver(1, 2, { type: 'ballot', voteRequests: [], votes: [vote], refusals: [] });
+  group.pass(5 * LEASE_MS);
+  assert.deepEqual([group.serves(0), group.termOf(2)], [true, term(1, 0)]);
+});
+
+test('followers do not depose a leader that is waiting for their own disks', () => {
+  const group = RaftGroup.elected();
+  group.stalledDisks.add(1).add(2);
+  const isAcknowledged = group.write(0, 'a', 'second');
+  for (let tick = 0; tick < 60; tick += 1) {
+    group.pass(10);
+    group.suspectLeader(2);
+  }
+  group.stalledDisks.clear();
+  group.pass(5 * LEASE_MS);
+  assert.deepEqual([isAcknowledged(), group.serves(0), group.termOf(2)], [true, true, term(1, 0)]);
+});
+
 test('a leader steps down when a follower reports a higher term (§5.1)', () => {
   const group = RaftGroup.elected();
   assert.equal(group.requestVote(2, term(2, 1)), 'granted');

@@ -56,7 +56,7 @@ export class ElectionWatch {
   #compare(before: readonly (Status | undefined)[], now: readonly (Status | undefined)[], sinceMs: number): void {
     const gains = this.#machines.flatMap(({ name }, at) => {
       const terms = termsOf(now[at]) - termsOf(before[at]);
-      return terms > 0 ? [`${name} became leader of ${terms} partitions`] : [];
+      return terms > 0 ? [`${name} became leader of ${terms} partitions (${causesOf(before[at], now[at])})`] : [];
     });
     if (gains.length === 0) return;
     const pauses = this.#machines.flatMap((machine) => {
@@ -76,6 +76,15 @@ export function pauseText({ ms, cpuMs }: Pause): string {
 /** NaN if the node did not answer. */
 function termsOf(status: Status | undefined): number {
   return status?.ring?.leaders?.terms ?? Number.NaN;
+}
+
+/** An election may have been counted one poll before its term began, in which case the totals are shown. */
+function causesOf(before: Status | undefined, now: Status | undefined): string {
+  const earlier = before?.ring?.leaders?.elections ?? {};
+  const risen = Object.entries(now?.ring?.leaders?.elections ?? {}).filter(
+    ([cause, count]) => count !== earlier[cause],
+  );
+  return risen.map(([cause]) => cause).join(', ') || `so far ${JSON.stringify(earlier)}`;
 }
 
 function isSettled(status: Status | undefined): boolean {
