@@ -108,7 +108,7 @@ export const EXIT_CODES: readonly ExitRow[] = [
   },
   {
     commands: ['db'],
-    means: ['the databases were listed, or their layout was changed', 'the change was refused', NOT_ASKED],
+    means: ['the databases were listed or changed', 'the change was refused', NOT_ASKED],
   },
   {
     commands: ['quiesce'],

@@ -25,6 +25,7 @@ export interface Snapshot extends Overview {
   readonly hotKeys: readonly HotKey[] | null;
   readonly slowCommands: readonly SlowCommand[] | null;
   readonly autoscaler: Autoscaler | null;
+  readonly shardingFindings: readonly ShardingFinding[] | null;
 }
 
 /** The part of a snapshot that is the same for all users. */
@@ -121,6 +122,16 @@ export interface SlowCommand {
   readonly timeMs: number;
   readonly tookMs: number;
   readonly command: string;
+}
+
+/** A reason not to shard an unsharded database. */
+export interface ShardingFinding {
+  /** Several only with `unknown`, which means that the record of their use is incomplete. */
+  readonly databases: readonly number[];
+  readonly effect: 'fails' | 'loses-atomicity' | 'unknown';
+  readonly timeMs: number;
+  /** Empty with `unknown`, and if the user may not read all keys of the database. */
+  readonly example: string;
 }
 
 export interface Autoscaler {

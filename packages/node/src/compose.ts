@@ -5,7 +5,7 @@
  * makes the node a ring member, which replicates its data. A standalone node can also become a member while it serves
  * clients.
  */
-import type { NodeListener, NodeParts } from './node-parts.ts';
+import type { NodeIdentity, NodeListener, NodeParts } from './node-parts.ts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from './options.ts';
 import { assert } from '@torc/base/assert';
 import { DiskError, Refusal } from '@torc/base/errors';
@@ -21,9 +21,12 @@ import {
   STATE_BOOT,
   STATE_HEARD_STAMP,
   STATE_STAMP_CEILING,
+  STATE_USES_BOOT,
   STATE_WALL_MS,
 } from '@torc/storage/state-names';
 import { Collector } from './collector/collector.ts';
+import { noteMissedUses } from './databases/missed-uses.ts';
+import { UseRecord } from './databases/use-record.ts';
 import { Waiters } from './blocking/waiters.ts';
 import { Waits } from './blocking/waits.ts';
 import { ExpirySweep } from './expiry/expiry-sweep.ts';
@@ -76,6 +79,7 @@ export async function compose(
   // Replaying the log can overfill the memtable, if the previous run had a larger memtable limit. Flush it now, or the
   // first writes would be rejected.
   if (parts.engine.isMemoryFull && !parts.engine.isFull) await parts.engine.flush();
+  await noteMissedUses(parts, membership?.topology);
   const prepare = async (joining: Membership, opened?: ClusterFiles): Promise<() => Member> => {
     assert(member === undefined && node.identity.actor === joining.actor, 'this disk belongs to another member');
     const own = opened ?? (await openFiles(joining, false));
@@ -189,20 +193,26 @@ export async function composeParts(
   const expirer = new Expirer(engine, recordStore, broker, holds);
   const sweep = new ExpirySweep({ ports, clock, engine, pacer, expirer });
   const collector = new Collector({ ports, clock, engine, pacer, recordStore, expirer, holds, buckets });
-  engine.setState(STATE_ACTOR, actor);
-  if (!engine.setState(STATE_BOOT, boot)) {
-    throw new DiskError('full', '', 'cannot start because the disk is full: free some disk space');
-  }
+  recordStart(engine, { actor, boot });
   const parts = { ports, clock, engine, pacer, recordStore, expirer, sweep, collector, broker, stamps, holds };
   return {
     ...parts,
     ...blockingParts(parts, actor),
     keyspace: new Keyspace(recordStore),
     workBudget: new WorkBudget(ports.clock),
+    uses: new UseRecord(ports, buckets),
     identity: { actor, boot },
     limits,
     buckets,
   };
+}
+
+function recordStart(engine: Engine, { actor, boot }: NodeIdentity): void {
+  const hasAllUses = engine.state(STATE_USES_BOOT) === engine.state(STATE_BOOT);
+  engine.setState(STATE_ACTOR, actor);
+  if (!engine.setStates([[STATE_BOOT, boot], ...(hasAllUses ? [[STATE_USES_BOOT, boot] as const] : [])])) {
+    throw new DiskError('full', '', 'cannot start because the disk is full: free some disk space');
+  }
 }
 
 function checkBuckets({ buckets }: NodeOptions): void {

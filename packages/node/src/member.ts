@@ -8,6 +8,7 @@ import type { StartName } from '@torc/wire/peer/messages';
 import { HeatBalancer } from './balancing/heat-balancer.ts';
 import { LeaderAffinity } from './balancing/leader-affinity.ts';
 import { DatabaseSurvey } from './databases/database-survey.ts';
+import { UseExchange } from './databases/use-exchange.ts';
 import { leaderCollectorScope } from './collector/leader-collector-scope.ts';
 import { LeaderScope } from './expiry/leader-scope.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
@@ -91,6 +92,7 @@ export interface Member {
   readonly gossip: GossipHost;
   readonly users: DocumentExchange | undefined;
   readonly functions: DocumentExchange | undefined;
+  readonly uses: UseExchange;
   readonly scripts: ScriptBroadcast;
   readonly horizon: HorizonKeeper;
   readonly recoveryStatus: RecoveryStatus;
@@ -150,7 +152,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const router = new Router({ ...shared, leaders, affinity, life: start.life, withoutMajority, policy });
   const core = { ring, peers, changes, recoveryStatus, leaders, router };
   const { gossip, horizon } = gossipOf(opened, core, policy, membership.release);
-  const { users, functions } = exchangesOf(shared, membership);
+  const { users, functions, uses } = exchangesOf(shared, membership);
   const scripts = new ScriptBroadcast(shared);
   const reports = new PeerReports(shared);
   const mover = moverOf(opened, { ...core, gossip }, membership);
@@ -172,12 +174,12 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const leave = async (): Promise<void> => {
     mover.close();
     await leaders.recovery.handOver();
-    for (const sender of [heat, leaders, startCheck, users, functions, relay, waitRelay, peers]) sender?.close();
+    for (const sender of [heat, leaders, startCheck, users, functions, uses, relay, waitRelay, peers]) sender?.close();
     await transport.close();
     leaders.noteStop();
   };
   const isRestored = files.restored !== undefined;
-  const services = { gossip, horizon, users, functions, scripts, mover, databases, heat, scans, reports };
+  const services = { gossip, horizon, users, functions, uses, scripts, mover, databases, heat, scans, reports };
   return { ...core, ...services, node, heard: files.heard, isRestored, begin, leave };
 }
 
@@ -189,14 +191,15 @@ function deleteAsLeader(parts: NodeParts, core: Pick<Member, 'ring' | 'peers' | 
 }
 
 function exchangesOf(
-  { clock, peers, ring }: Needs<'clock' | 'peers' | 'ring'>,
+  { clock, node, peers, ring }: Needs<'clock' | 'node' | 'peers' | 'ring'>,
   membership: Membership,
-): Pick<Member, 'users' | 'functions'> {
-  const exchange = (name: DocumentName): DocumentExchange | undefined => {
+): Pick<Member, DocumentName> {
+  const exchange = (name: 'users' | 'functions'): DocumentExchange | undefined => {
     const replica = membership[name];
     return replica && new DocumentExchange({ name, clock, peers, others: () => ring.others, replica });
   };
-  return { users: exchange('users'), functions: exchange('functions') };
+  const uses = new UseExchange({ clock, peers, ring }, node.uses);
+  return { users: exchange('users'), functions: exchange('functions'), uses };
 }
 
 /** Reports the outcome of log batches, first to the keyspace events that wait for them and then to the replies. */

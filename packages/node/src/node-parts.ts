@@ -6,6 +6,7 @@ import type { Waiters } from './blocking/waiters.ts';
 import type { Waits } from './blocking/waits.ts';
 import type { Bucket } from './bucket.ts';
 import type { Collector } from './collector/collector.ts';
+import type { UseRecord } from './databases/use-record.ts';
 import type { ExpirySweep } from './expiry/expiry-sweep.ts';
 import type { NodeLimits } from './options.ts';
 import type { Pacer } from './pacing/pacer.ts';
@@ -58,6 +59,7 @@ export interface NodeParts {
   readonly workBudget: WorkBudget;
   readonly waiters: Waiters;
   readonly waits: Waits;
+  readonly uses: UseRecord;
   readonly identity: NodeIdentity;
   readonly limits: NodeLimits;
   readonly buckets: readonly Bucket[];

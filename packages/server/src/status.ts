@@ -15,6 +15,7 @@ export {
   type Layout,
   UNSHARDED_CLASS,
 } from '@torc/node/admin/database-api';
+export { useWarnings } from '@torc/node/databases/use-text';
 export type { DcAction, DcPlan, DcStatus } from '@torc/node/admin/dc-api';
 export type { QuiesceStatus } from '@torc/node/admin/quiesce-api';
 export type { TopologyHistory, VotersReport } from '@torc/node/admin/topology-api';

@@ -37,3 +37,8 @@ export const STATE_STRAY_KEYS = 11;
 export const STATE_LAST_BACKUP_MS = 12;
 /** The number by which backups recognize the store that this node belongs to, or 0 before its first backup. */
 export const STATE_STORE_ID = 13;
+/**
+ * The last boot that the record of database uses accounts for. Earlier releases do not advance it, which reveals that
+ * one of them has run.
+ */
+export const STATE_USES_BOOT = 14;

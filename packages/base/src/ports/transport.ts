@@ -143,6 +143,9 @@ export const REDIS_8_COMMANDS = 'redis-8-commands';
 /** Feature: the node accepts `busy`, a peer's notice of a long event-loop turn. */
 export const BUSY_NOTICES = 'busy-notices';
 
+/** Feature: the node records the uses that sharding would affect, and answers `merge-uses`. */
+export const USES = 'uses';
+
 /** Feature: the node stores function libraries. Like `USERS`, it is not announced by an embedded node. */
 export const FUNCTIONS = 'functions';
 
@@ -173,6 +176,7 @@ export const FEATURES: readonly string[] = [
   COLLECTIONS,
   REDIS_8_COMMANDS,
   BUSY_NOTICES,
+  USES,
 ];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {

@@ -3,6 +3,7 @@ import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { aloneProblems, problemsOf } from '@torc/server/health/problems';
+import { limitingNotes } from '@torc/server/health/database-text';
 import { pendingOf } from '@torc/server/health/pending';
 import { askStatus } from '../ask-node.ts';
 import { reportErrors } from '../keys/with-store.ts';
@@ -41,7 +42,7 @@ async function status({ host, port, credentials, json }: NodeFlags): Promise<num
     printJson(
       view === undefined
         ? { ...asked, problems }
-        : { ring, places, nodes, changes, pending: pendingOf(view), problems },
+        : { ring, places, nodes, changes, pending: pendingOf(view), limits: limitingNotes(view), problems },
     );
   } else process.stdout.write(view === undefined ? aloneText(asked) : statusText(view));
   return problems.length === 0 ? WELL : NOT_WELL;

@@ -10,6 +10,7 @@ import {
   STATE_STAMP_CEILING,
   STATE_STORE_ID,
   STATE_STRAY_KEYS,
+  STATE_USES_BOOT,
   STATE_WALL_MS,
 } from '@torc/storage/state-names';
 import { countText, renderTable, sizeCell, sizeText } from '../table.ts';
@@ -25,6 +26,7 @@ const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
   [STATE_STRAY_KEYS, 'may have keys of an earlier layout'],
   [STATE_LAST_BACKUP_MS, 'last backup (ms)'],
   [STATE_STORE_ID, 'store id for backups'],
+  [STATE_USES_BOOT, 'uses recorded up to boot'],
 ]);
 
 export function manifestText(report: ManifestReport): string {

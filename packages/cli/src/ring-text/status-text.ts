@@ -3,6 +3,7 @@ import { AskError } from '@torc/server/net/ask-server';
 import { endpointText } from '@torc/server/net/endpoint';
 import type { Status } from '@torc/server/status';
 import { certificateCell } from '@torc/server/health/certificate-text';
+import { limitingNotes } from '@torc/server/health/database-text';
 import { durationText } from '@torc/base/quantity-text';
 import { countOf, lagOf, pendingOf, pendingText } from '@torc/server/health/pending';
 import { aloneProblems, problemsOf } from '@torc/server/health/problems';
@@ -40,7 +41,7 @@ export function statusText(view: ClusterView): string {
   });
   const problems = problemsOf(view);
   const head = `cluster ${ring.clusterId}, topology epoch ${ring.epoch}, ${ring.partitions} partitions, as reported by ${ring.node}\n\n`;
-  return `${head}${renderTable(rows)}\n${changeNotes(view)}${quiesceNotes(ring)}${moveNotes(ring)}${pendingLine(view)}${verdict(problems)}`;
+  return `${head}${renderTable(rows)}\n${changeNotes(view)}${quiesceNotes(ring)}${moveNotes(ring)}${layoutNotes(view)}${pendingLine(view)}${verdict(problems)}`;
 }
 
 export function aloneText(status: Status): string {
@@ -62,6 +63,12 @@ function changeNotes(view: ClusterView): string {
   const asked = view.answers.get(view.ring.node);
   const changes = asked instanceof AskError ? [] : (asked?.changes ?? []);
   return changes.map((change) => `${paint('yellow', 'note:')} ${stateText(change)}\n`).join('');
+}
+
+function layoutNotes(view: ClusterView): string {
+  return limitingNotes(view)
+    .map((note) => `${paint('yellow', 'note:')} ${note}\n`)
+    .join('');
 }
 
 function quiesceNotes({ members }: Ring): string {

@@ -55,6 +55,9 @@ test('a new ring keeps transactions atomic through a failover, a lost disk and a
   await level([n1, n2, n3]);
   await ring.holds(2);
 
+  assert.match((await ring.run('torc db')).text, /^ *1 +db1 .* commands fail$[^]*MULTI of INCR with keys 'a' and 'b'/m);
+  assert.match((await ring.run('torc db shard 1', 1)).err, /would fail if it were sharded[^]*add --force/);
+  assert.match((await ring.run('torc db clear-uses 1')).text, /^ *1 +db1 .* safe$/m);
   assert.match((await ring.run('torc db shard 1', 1)).err, /database 1 has keys.*FLUSHDB/);
   using client = await RawClient.connect(n3.port);
   await client.command('SELECT', '1');
@@ -100,9 +103,13 @@ test('a standalone node warns about transactions, and keeps them when it becomes
   assert.equal((await databasesOf(ring))[3]?.keys, 2);
   const n2 = await ring.standby('n2');
   const add = `torc add 127.0.0.1:${n2.port}`;
-  assert.match((await ring.run(`${add} --dry-run`)).text, /several slots in database 3: .* add --unsharded 3\b/);
-  assert.doesNotMatch((await ring.run(`${add} --unsharded 1-15 --yes`)).text, /several slots in database/);
+  assert.match(
+    (await ring.run(`${add} --dry-run`)).text,
+    /database 3 has run commands that would fail[^]* add --unsharded 3\b/,
+  );
+  assert.doesNotMatch((await ring.run(`${add} --unsharded 1-15 --yes`)).text, /would fail/);
   await n2.process.ready();
+  assert.equal((await databasesOf(ring))[3]?.use?.verdict, 'fails');
   assert.deepEqual(await incrementBoth(n2.port, 3), [2, 2]);
   await ring.holds(2);
 });

@@ -14,7 +14,7 @@ import type { Session } from '../session.ts';
 import { onlyKeyArgument } from '../table/keys.ts';
 import { argsOf, commandBody, hasMessages, replyOf, tookUsOf } from './body.ts';
 import { commandLevel } from './levels.ts';
-import { CROSS_SLOT, unroutable } from './shared-arc.ts';
+import { CROSS_SLOT, problemReply, unroutable } from './shared-arc.ts';
 import { commandReply, outcomeMessages } from './outcome-reply.ts';
 import { readMany } from './read-many.ts';
 import type { OrderedRead } from './read-order.ts';
@@ -130,7 +130,8 @@ function forwardSeveral(
     const parts = partsOf(call, command, ringHost.leaders);
     if (typeof parts === 'string') {
       const readsValues = parts === CROSS_SLOT && command.acrossSlots === 'values';
-      return readsValues ? runOnValues(call, ringHost, command, settle) : settle(answerError(parts));
+      if (readsValues) return runOnValues(call, ringHost, command, settle);
+      return settle(answerError(problemReply(parts, call.db)));
     }
     const [only] = parts;
     if (only !== undefined && parts.length === 1) forwardWhole(call, ringHost, command, only.arc, sink, redirect);

@@ -1,28 +1,174 @@
 /**
- * Records, on a standalone node, the databases in which clients use several slots atomically. A ring would reject such
- * commands unless the database is unsharded, so `torc add` warns about them before it converts the node.
+ * Finds the commands, transactions and scripts in an unsharded database that would fail or lose their atomicity if it
+ * were sharded, and adds them to the node's record (`@torc/node/databases/use-record`). It mirrors the rules by which a
+ * ring routes them, and runs on the node that executes them.
  */
-import { slotOf } from '@torc/base/position';
+import { latin1Bytes, printableText } from '@torc/base/bytes';
+import { positionOf, slotOf } from '@torc/base/position';
+import type { UseKind } from '@torc/node/databases/use-record';
+import { isUnsharded } from '@torc/node/request';
+import type { CommandArgs } from '../args.ts';
+import { isBlocking, timeoutOf } from '../blocking/interest.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { hasSeveralKeys, leadingKeys, MAX_LEADING_KEYS, type QueuedCall, queuedCalls } from '../table/keys.ts';
+import { FIRST_SCRIPT_KEY, hasSeveralKeys, keyArguments, MAX_LEADING_KEYS, onlyKeyArgument } from '../table/keys.ts';
+import type { Transaction } from '../transaction.ts';
 
+/** An example shows this much of each key. */
+const SHOWN_KEY_BYTES = 40;
+
+interface RunningScript {
+  readonly program: { readonly sha: string };
+  readonly functionName?: string | undefined;
+  readonly keyCount: number;
+}
+
+/** Whether one leader runs all commands of the database. */
+export function isUnshardedDatabase({ ringHost }: Call, db: number): boolean {
+  if (ringHost === undefined) return true;
+  const partition = ringHost.leaders.partitionAt(db, 0);
+  return partition !== undefined && isUnsharded(partition);
+}
+
+/** Call before a command runs. The commands of a script are examined by `ScriptUse` instead. */
 export function noteMultiSlotUse(call: Call, command: Command): void {
-  const { multiSlotDatabases } = call.node;
-  if (call.ringHost !== undefined || multiSlotDatabases.has(call.db) || !needsOneSlot(call, command)) return;
-  const slots = leadingKeys(command, call).map(({ position }) => slotOf(position));
-  if (slots.some((slot) => slot !== slots[0])) multiSlotDatabases.add(call.db);
+  const { args, db, session } = call;
+  if (session.isScript) return;
+  if (command.runsQueue === true) return noteTransaction(call, session.transaction);
+  // WATCH matters only as part of its transaction.
+  if (command.skipsQueue === true || !hasSeveralKeys(command, args) || onlyKeyArgument(command, args) > 0) return;
+  const isSplit = command.acrossSlots !== undefined || waitsForEachKey(command, args);
+  const kind = isSplit ? 'loses-atomicity' : 'fails';
+  if (!isWanted(call, db, kind)) return;
+  const slots = new SlotComparison();
+  slots.addKeys(command, args);
+  if (slots.differing !== undefined) call.node.uses.note(db, kind, `${nameOf(command)} with ${slots.differing}`);
 }
 
-/** Whether a ring runs this call only if all its keys share a slot, instead of splitting it among the leaders. */
-function needsOneSlot(call: Call, command: Command): boolean {
-  if (command.script !== undefined) return Number(call.int64(2)) > 1;
-  if (command.blocking?.forKey !== undefined) return false;
-  if (command.runsQueue !== true) return command.acrossSlots === undefined && hasSeveralKeys(command, call.args);
-  if ((call.session.transaction?.watched.length ?? 0) > 0) return true;
-  return queuedCalls(call, MAX_LEADING_KEYS).some((one) => hasKeys(one) && !one.command.isSeparable(one.call.args));
+/** Records a pattern of SORT that may name keys of other slots. */
+export function noteSortPattern({ db, node }: Call, pattern: string): void {
+  if (node.uses.wants(db, 'fails')) node.uses.note(db, 'fails', `SORT with pattern ${quoted(latin1Bytes(pattern))}`);
 }
 
-function hasKeys({ call, command }: QueuedCall): boolean {
-  return leadingKeys(command, call, 1).length > 0;
+/** Examines the commands of one script, whose keys must all be in one slot even if it has not declared them. */
+export class ScriptUse {
+  readonly #script: RunningScript;
+  /** Undefined until a script without declared keys uses its first key. */
+  #slot: number | undefined;
+  #isNoted = false;
+
+  /** `call` is that of the script. Returns `undefined` if the script need not be examined. */
+  static of(call: Call, script: RunningScript): ScriptUse | undefined {
+    return isWanted(call, call.db, 'fails') ? new ScriptUse(call, script) : undefined;
+  }
+
+  private constructor({ args, transactionScripts }: Call, script: RunningScript) {
+    this.#script = script;
+    if (script.keyCount > 0) this.#slot = slotAt(args, FIRST_SCRIPT_KEY);
+    // A transaction is routed before it runs, so its scripts cannot move to the slot of their first key.
+    else if (transactionScripts !== undefined) this.#slot = 0;
+  }
+
+  add(call: Call, command: Command): void {
+    const { args } = call;
+    const only = onlyKeyArgument(command, args);
+    if (only > 0) this.#addKey(call, command, only);
+    else for (const arg of keyArguments(command, args)) this.#addKey(call, command, arg);
+  }
+
+  #addKey({ args, db, node }: Call, command: Command, arg: number): void {
+    const slot = slotAt(args, arg);
+    this.#slot ??= slot;
+    if (slot === this.#slot || this.#isNoted) return;
+    this.#isNoted = true;
+    const key = quoted(args.bytes, args.starts[arg], args.ends[arg]);
+    node.uses.note(db, 'fails', `${this.#name} calling ${nameOf(command)} on ${key} in another slot`);
+  }
+
+  /** A script's source is not shown, because programs may build values into it. */
+  get #name(): string {
+    const { functionName, program } = this.#script;
+    return functionName === undefined ? `script ${program.sha}` : `function ${quoted(latin1Bytes(functionName))}`;
+  }
+}
+
+function noteTransaction(call: Call, transaction: Transaction<Command> | undefined): void {
+  if (transaction === undefined || !transaction.isOpen || transaction.hasFailed) return;
+  const { queue, watched } = transaction;
+  // Each command of a forwarded transaction has its own database.
+  const db = watched[0]?.key.bucket ?? queue[0]?.db ?? selectedBy(call, transaction);
+  if (!isWanted(call, db, 'fails') && !isWanted(call, db, 'loses-atomicity')) return;
+  const inseparable = queue.find(({ args, command }) => command.keySpecs.length > 0 && !command.isSeparable(args));
+  const fails = watched.length > 0 || inseparable !== undefined || call.ringHost?.multiOverSlots === 'refuse';
+  const kind = fails ? 'fails' : 'loses-atomicity';
+  if (!isWanted(call, db, kind)) return;
+  const slots = new SlotComparison();
+  for (const { key } of watched) if (!slots.isDone) slots.add(key.bytes, key.start, key.end);
+  for (const { args, command } of queue) if (!slots.isDone) slots.addKeys(command, args);
+  if (slots.differing === undefined) return;
+  const cause = watched.length > 0 ? ' after WATCH' : inseparable ? ` of ${nameOf(inseparable.command)}` : '';
+  call.node.uses.note(db, kind, `MULTI${cause} with ${slots.differing}`);
+}
+
+/** Returns the database of a transaction's first command with keys. */
+function selectedBy(call: Call, { queue }: Transaction<Command>): number {
+  let { db } = call;
+  for (const { args, command } of queue) {
+    if (command.keySpecs.length > 0) break;
+    db = command.selects?.(call.nested(args, db)) ?? db;
+  }
+  return db;
+}
+
+function isWanted(call: Call, db: number, kind: UseKind): boolean {
+  return isUnshardedDatabase(call, db) && call.node.uses.wants(db, kind);
+}
+
+function waitsForEachKey(command: Command, args: CommandArgs): boolean {
+  return isBlocking(command) && command.blocking.forKey !== undefined && timeoutOf(command, args) !== undefined;
+}
+
+/** Looks for a key whose slot differs from that of the first key, among at most `MAX_LEADING_KEYS`. */
+class SlotComparison {
+  /** Names the two keys, once they are found. */
+  differing: string | undefined;
+  #first: { readonly bytes: Uint8Array; readonly start: number; readonly end: number } | undefined;
+  #slot = 0;
+  #count = 0;
+
+  get isDone(): boolean {
+    return this.differing !== undefined || this.#count >= MAX_LEADING_KEYS;
+  }
+
+  addKeys(command: Command, args: CommandArgs): void {
+    for (const arg of keyArguments(command, args)) {
+      if (this.isDone) return;
+      this.add(args.bytes, args.starts[arg] as number, args.ends[arg] as number);
+    }
+  }
+
+  add(bytes: Uint8Array, start: number, end: number): void {
+    const slot = slotOf(positionOf(bytes, start, end));
+    const first = this.#first;
+    this.#count += 1;
+    if (first === undefined) {
+      this.#first = { bytes, start, end };
+      this.#slot = slot;
+    } else if (slot !== this.#slot) {
+      this.differing = `keys ${quoted(first.bytes, first.start, first.end)} and ${quoted(bytes, start, end)}`;
+    }
+  }
+}
+
+function slotAt({ bytes, starts, ends }: CommandArgs, arg: number): number {
+  return slotOf(positionOf(bytes, starts[arg] as number, ends[arg] as number));
+}
+
+function nameOf({ name }: Command): string {
+  return name.toUpperCase().replace('|', ' ');
+}
+
+function quoted(bytes: Uint8Array, start = 0, end = bytes.length): string {
+  const shownEnd = Math.min(end, start + SHOWN_KEY_BYTES);
+  return `'${printableText(bytes, start, shownEnd)}${shownEnd < end ? '...' : ''}'`;
 }

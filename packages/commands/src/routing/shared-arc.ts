@@ -5,11 +5,21 @@ import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { keyArguments, onlyKeyArgument } from '../table/keys.ts';
 
-export const CROSS_SLOT =
-  "CROSSSLOT Keys in request don't hash to the same slot: give them the same hash tag, or use an unsharded database";
+/** Clients receive this text through `problemReply`. */
+export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot: give them the same hash tag";
 
 export const OTHER_PLACES =
   'CROSSSLOT an unsharded database is stored apart from all others, so one command or transaction cannot use both: keep its keys in one database';
+
+/** Adds the second remedy to an error about keys in different slots. */
+export function orUnshard(error: string, db: number): string {
+  return `${error}, or make this an unsharded database with torc db unshard ${db}`;
+}
+
+/** The error reply for a `SharedArc.problem` of a command in this database. */
+export function problemReply(problem: string, db: number): string {
+  return problem === CROSS_SLOT ? orUnshard(problem, db) : problem;
+}
 
 /** The error reply for a database that does not exist, or whose layout is changing. */
 export function unroutable(leaders: LeaderApi, db: number): string {

@@ -18,7 +18,7 @@ import { outcomeMessages, outcomeReply } from '../routing/outcome-reply.ts';
 import { lineOf } from '../routing/reply-parts.ts';
 import { type NamedProgram, RESEND, type ScriptContext } from '../routing/script-context.ts';
 import { noteWrite } from '../routing/send.ts';
-import { SharedArc, unroutable } from '../routing/shared-arc.ts';
+import { problemReply, SharedArc, unroutable } from '../routing/shared-arc.ts';
 import type { Session } from '../session.ts';
 import type { QueuedCall } from '../table/keys.ts';
 import { type ResolvedScript, resolveScript } from './invocation.ts';
@@ -35,7 +35,7 @@ export function forwardScript(call: Call, { leaders, ring }: RingAccess, { comma
   const refusal = place.problem ?? (script.keyCount > 0 ? redirect?.(command) : undefined);
   const arc = place.arc ?? leaders.arcAt(db, place.position);
   if (refusal !== undefined || arc === undefined) {
-    return sink.settle(answerError(refusal ?? unroutable(leaders, db)), 0, callerOf(call));
+    return sink.settle(answerError(problemReply(refusal ?? unroutable(leaders, db), db)), 0, callerOf(call));
   }
   const body = scriptBody(args, db, call.reply.protocol, {
     position: place.position,

@@ -42,7 +42,7 @@ export function runInline(call: Call, command: ScriptCommand): void {
 function runResolved(call: Call, script: ResolvedScript, allowance: Allowance): void {
   const { node, reply, server } = call;
   if (allowance.mayMove && node.probe.cruel('script-runs-long')) throw RUNS_LONG;
-  const commands = new ScriptCommands(call, script.isReadOnly);
+  const commands = new ScriptCommands(call, script);
   commands.call.mayRunLong = allowance.mayMove;
   const host = new InlineHost(commands, allowance);
   try {

@@ -17,7 +17,9 @@ import { arityFits, subcommandOf } from '../dispatch.ts';
 import { CommandAborted, failureText, isNodeRefusal, needsUpgrade } from '../errors.ts';
 import { blockingCommand } from '../held-keys.ts';
 import { KEY_IS_HELD } from '../restart.ts';
+import { ScriptUse } from '../routing/multi-slot-use.ts';
 import { Session } from '../session.ts';
+import type { ResolvedScript } from './invocation.ts';
 import type { CommandRequest } from './lua/bridge.ts';
 import { ScriptArgs } from './script-args.ts';
 import { type ScriptScope, scopeOf } from './script-scope.ts';
@@ -51,10 +53,11 @@ export class ScriptCommands {
   readonly reply: ReplyBuffer;
   readonly #outer: Call;
   readonly #scope: ScriptScope | undefined;
+  readonly #use: ScriptUse | undefined;
   readonly #isReadOnly: boolean;
 
   /** `outer` is the call of the script itself. */
-  constructor(outer: Call, isReadOnly: boolean) {
+  constructor(outer: Call, script: ResolvedScript) {
     const call = (outer.scriptCall ??= newScriptCall(outer));
     const { session } = call;
     call.keyspace = outer.keyspace;
@@ -64,7 +67,8 @@ export class ScriptCommands {
     this.#outer = outer;
     this.call = call;
     this.#scope = scopeOf(outer);
-    this.#isReadOnly = isReadOnly;
+    this.#use = ScriptUse.of(outer, script);
+    this.#isReadOnly = script.isReadOnly;
   }
 
   /**
@@ -147,6 +151,7 @@ export class ScriptCommands {
     const outdated = feature === undefined ? undefined : call.ringHost?.ring.memberWithout(feature);
     if (outdated !== undefined) throw new CommandAborted(needsUpgrade(command, outdated));
     this.#scope?.require(call, command);
+    this.#use?.add(call, command);
     const mayWait = call.node.holds.any && this.#outer.transactionScripts?.isRepeatable !== false;
     if (mayWait && blockingCommand(call, command) !== undefined) throw KEY_IS_HELD;
   }

@@ -7,11 +7,11 @@ import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
 import { Resend } from '../routing/script-context.ts';
-import { OTHER_PLACES, unroutable } from '../routing/shared-arc.ts';
+import { orUnshard, OTHER_PLACES, unroutable } from '../routing/shared-arc.ts';
 import { keyArguments, onlyKeyArgument } from '../table/keys.ts';
 
 const OTHER_SLOT =
-  'CROSSSLOT the script used a key of another slot, so nothing was written: give its keys the same hash tag, or use an unsharded database';
+  'CROSSSLOT the script used a key of another slot, so nothing was written: give its keys the same hash tag';
 
 /** Returns `undefined` on a standalone node, where a script may use any key. */
 export function scopeOf({ localScriptAt, partition, ringHost, scriptContext }: Call): ScriptScope | undefined {
@@ -64,7 +64,7 @@ export class ScriptScope implements HoldScope {
     if (this.covers(bucket, position) && leaders.admits(this.partition, bucket)) return;
     if (!this.covers(bucket, this.#position)) throw new CommandAborted(OTHER_PLACES);
     if (!leaders.admits(this.partition, bucket)) throw new CommandAborted(unroutable(leaders, bucket));
-    throw this.#isGuess ? new Resend(position) : new CommandAborted(OTHER_SLOT);
+    throw this.#isGuess ? new Resend(position) : new CommandAborted(orUnshard(OTHER_SLOT, bucket));
   }
 }
 

@@ -15,7 +15,7 @@ export async function runInWorker(run: LongRunContext, command: ScriptCommand): 
   assert(workers !== undefined, 'only a node with workers runs long scripts');
   run.requireHold();
   const script = resolveScript(call, command);
-  const commands = new ScriptCommands(call, script.isReadOnly);
+  const commands = new ScriptCommands(call, script);
   const rollBack = hold.savepoint();
   const worker = workers.start(invocationOf(call, script));
   hold.onEnd = () => worker.stop();

@@ -6,16 +6,17 @@ import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
 import { HASH, STRING } from '@torc/base/record/value-type';
 import { Span } from '@torc/collections/pages/span';
-import { isUnsharded } from '@torc/node/request';
 import { argsFrom } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argSpan, openAnyCollection } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
 import { openedHash } from '../hashes/hash-access.ts';
 import { countLookup } from '../key-access.ts';
+import { isUnshardedDatabase, noteSortPattern } from '../routing/multi-slot-use.ts';
+import { orUnshard } from '../routing/shared-arc.ts';
 
 const OTHER_SLOT =
-  'CROSSSLOT a BY or GET pattern may name keys of other slots: put the hash tag of the sorted key before its *, or use an unsharded database';
+  'CROSSSLOT a BY or GET pattern may name keys of other slots: put the hash tag of the sorted key before its *';
 
 export class KeyPattern {
   readonly #call: Call;
@@ -37,7 +38,10 @@ export class KeyPattern {
     this.#prefix = pattern.slice(0, star);
     this.#suffix = pattern.slice(star + 1, hasField ? arrow : undefined);
     this.#field = hasField ? Span.of(latin1Bytes(pattern.slice(arrow + 2))) : undefined;
-    if (!staysInPartition(call, this.#prefix)) throw new CommandAborted(OTHER_SLOT);
+    if (!staysInSlot(call, this.#prefix)) {
+      if (!isUnshardedDatabase(call, call.db)) throw new CommandAborted(orUnshard(OTHER_SLOT, call.db));
+      noteSortPattern(call, pattern);
+    }
     this.#lookup = call.nested(call.args, call.db);
   }
 
@@ -65,13 +69,10 @@ export function textOf({ bytes, start, end }: Span): string {
   return latin1Text(bytes, start, end);
 }
 
-/** Whether all keys that start with `prefix` are stored with the key in argument 1. */
-function staysInPartition(call: Call, prefix: string): boolean {
-  if (call.ringHost === undefined) return true;
+/** Whether all keys that start with `prefix` have the hash tag of the key in argument 1. */
+function staysInSlot(call: Call, prefix: string): boolean {
   const { bytes, start, end } = argSpan(call, 1);
   const position = positionOf(bytes, start, end);
-  const partition = call.ringHost.leaders.partitionAt(call.db, position);
-  if (partition !== undefined && isUnsharded(partition)) return true;
   const open = prefix.indexOf('{');
   const hasTag = open >= 0 && prefix.indexOf('}', open) > open + 1;
   return hasTag && positionOf(latin1Bytes(prefix), 0, prefix.length) === position;

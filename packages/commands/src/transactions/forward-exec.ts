@@ -22,7 +22,7 @@ import { answerError, holding, publishing, type Render, thrown } from '../render
 import type { RingAccess } from '../ring-access.ts';
 import { type PlacedArgs, transactionBody } from '../routing/body.ts';
 import { callerOf } from '../routing/forward.ts';
-import { SharedArc, CROSS_SLOT, isForwarded } from '../routing/shared-arc.ts';
+import { SharedArc, CROSS_SLOT, isForwarded, orUnshard } from '../routing/shared-arc.ts';
 import { errorReply, outcomeMessages, outcomeReply } from '../routing/outcome-reply.ts';
 import { elementsOf, isArray, isError, lineOf } from '../routing/reply-parts.ts';
 import { sendAll } from '../routing/send.ts';
@@ -31,8 +31,6 @@ import { transactionContext } from '../scripting/forward-script.ts';
 import { type QueuedCall, queuedCalls } from '../table/keys.ts';
 import { OK_REPLY } from '../table/row.ts';
 import type { WatchedKey } from '../transaction.ts';
-
-const OVER_SLOTS = `${CROSS_SLOT}; the transaction was not run`;
 
 const NOT_PUBLISHED = 'ERR the message was not sent, because a part of the transaction failed or may have failed';
 
@@ -110,7 +108,10 @@ class ForwardedExec {
 
   #sendSeparately(problem: string): void {
     const { leaders, multiOverSlots } = this.#ringHost;
-    const refused = answerError(problem === CROSS_SLOT ? OVER_SLOTS : problem);
+    const { db } = this.#steps[0]?.call ?? this.#call;
+    const refused = answerError(
+      problem === CROSS_SLOT ? `${orUnshard(problem, db)}; the transaction was not run` : problem,
+    );
     const isAllowed = multiOverSlots !== 'refuse' && this.#watched.length === 0;
     const isSeparable = this.#steps.every(({ call, command }) => command.isSeparable(call.args));
     if (!isAllowed || !isSeparable) return this.#settle(refused);

@@ -19,7 +19,7 @@ import { commandBody } from '../routing/body.ts';
 import { isEmptyTake, resolvedArgs } from '../routing/empty-take.ts';
 import { errorReply } from '../routing/outcome-reply.ts';
 import { isError } from '../routing/reply-parts.ts';
-import { CROSS_SLOT, SharedArc } from '../routing/shared-arc.ts';
+import { CROSS_SLOT, problemReply, SharedArc } from '../routing/shared-arc.ts';
 import { Session } from '../session.ts';
 import { JoinedReply } from './joined-reply.ts';
 import { type OnTaken, type Taken, takeAtLeader, takeHere } from './take.ts';
@@ -133,7 +133,7 @@ export class BlockedCall {
     place.takeKeys(call, this.command);
     if (place.problem === CROSS_SLOT && this.command.blocking.forKey !== undefined) return this.#divide(part);
     const problem = place.problem ?? (this.hasWaited || this.#parts.length > 1 ? undefined : this.#client.redirect?.());
-    if (problem !== undefined) return this.end(problem);
+    if (problem !== undefined) return this.end(problemReply(problem, call.db));
     this.#begin(part);
     takeAtLeader(call, this.command, { ringHost, arc: place.arc as number, session: this.#session }, onTaken);
   }

@@ -1,11 +1,17 @@
-/** The four lists below the charts: background work, hot keys, slow commands and the autoscaler's decisions. */
+/** The lists below the charts: hot keys, slow commands, background work, scaling decisions and sharding risks. */
 import { durationText } from '@torc/base/quantity-text';
-import type { Autoscaler, HotKey, KeyName, SlowCommand, Snapshot, Task } from '../model.ts';
+import type { Autoscaler, HotKey, KeyName, ShardingFinding, SlowCommand, Snapshot, Task } from '../model.ts';
 import { bar, card, el, emptyNote, userText, type View } from './elements.ts';
 import { clockText, latencyText, rateText } from './figures.ts';
 
+const EFFECTS: Readonly<Record<ShardingFinding['effect'], string>> = {
+  fails: 'commands would fail',
+  'loses-atomicity': 'commands would lose atomicity',
+  unknown: 'unknown, because earlier uses were not recorded',
+};
+
 export function activityCards(snapshot: Snapshot, locate: (name: KeyName) => void): View {
-  const { tasks, hotKeys, slowCommands, autoscaler, timeMs, partitions } = snapshot;
+  const { tasks, hotKeys, slowCommands, autoscaler, shardingFindings, timeMs, partitions } = snapshot;
   const isRing = partitions > 0;
   return el(
     'div',
@@ -25,6 +31,12 @@ export function activityCards(snapshot: Snapshot, locate: (name: KeyName) => voi
         'Last decisions',
         autoscaler ? decisionList(autoscaler) : denied('TORC.AUTOSCALE'),
       ),
+    card(
+      'sharding',
+      'If sharded',
+      'Uses of the unsharded databases',
+      shardingFindings ? findingList(shardingFindings, timeMs) : denied('TORC.DB LIST'),
+    ),
   );
 }
 
@@ -83,6 +95,20 @@ function decisionList({ isConfigured, decisions }: Autoscaler): View {
     rows,
     isConfigured ? 'No decision has been made yet.' : 'It is off. Start the nodes with --autoscale to turn it on.',
   );
+}
+
+function findingList(findings: readonly ShardingFinding[], nowMs: number): View {
+  const rows = findings.map(({ databases, effect, timeMs, example }) =>
+    el(
+      'li',
+      'task',
+      el('span', 'grow', `Database ${databases.join(', ')}: ${EFFECTS[effect]}`),
+      effect !== 'unknown' &&
+        el('span', 'muted', `${durationText(Math.max(0, Math.round((nowMs - timeMs) / 1000)))} ago`),
+      example !== '' && el('span', { class: 'example clipped muted', title: example }, userText(example)),
+    ),
+  );
+  return list(rows, 'No recorded command would fail or lose atomicity.');
 }
 
 function list(rows: View[], emptyText: string): View {

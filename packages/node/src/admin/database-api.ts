@@ -10,6 +10,7 @@ import {
 import { classOf, type Bucket } from '@torc/cluster/topology/topology';
 import type { DatabaseReport } from '../databases/database-survey.ts';
 import { storedDatabase } from '../databases/stored-databases.ts';
+import type { DatabaseUse } from '../databases/use-record.ts';
 import type { Member } from '../member.ts';
 import type { TorcNode } from '../node.ts';
 import { type Refused, refusing } from './change-results.ts';
@@ -34,6 +35,8 @@ export interface DatabaseStatus {
   readonly bytes: number | null;
   /** The member that leads an unsharded database, if known. Null for a sharded one, which has many leaders. */
   readonly leader: string | null;
+  /** How sharding would affect the programs that use the database. Null if it is sharded; absent before release 0.3. */
+  readonly use?: DatabaseUse | null;
 }
 
 /** The part of a member's status that concerns the layout of databases. */
@@ -42,6 +45,8 @@ export interface LayoutStatus {
   /** The unsharded databases, with their size on this member. */
   readonly unsharded: readonly { readonly db: number; readonly bytes: number }[];
   readonly freeBytes: number | null;
+  /** The key accesses per second of this member's clients, for each database that has any. Absent before 0.3. */
+  readonly accesses?: readonly { readonly db: number; readonly perSecond: number }[];
 }
 
 const BUSY: Refused = { refused: 'unavailable', message: 'another layout change is running: try again' };
@@ -104,22 +109,30 @@ export class DatabaseApi {
       keys: perCopy('keys'),
       bytes: perCopy('bytes'),
       leader: leader === undefined ? null : ring.nameOf(leader),
+      use: layout === 'unsharded' ? this.#member.node.uses.of(db) : null,
     };
   }
 }
 
-export function layoutStatus({ databases, node, ring: { topology } }: Member): LayoutStatus {
+export function layoutStatus({ databases, heat, node, ring: { topology } }: Member): LayoutStatus {
   return {
     closed: closureOf(topology)?.databases ?? [],
     unsharded: unshardedDatabases(topology).map((db) => ({ db, bytes: storedDatabase(node.engine, db).bytes })),
     freeBytes: databases.freeBytes ?? null,
+    accesses: heat.survey.databaseAccesses(),
   };
 }
 
+/** The recorded uses of the unsharded databases, as far as this node knows them. */
+export function unshardedUses({ buckets, member, uses }: TorcNode): Map<number, DatabaseUse> {
+  const databases = member === undefined ? buckets.map(({ db }) => db) : unshardedDatabases(member.ring.topology);
+  return new Map(databases.map((db) => [db, uses.of(db)]));
+}
+
 /** Lists the databases of a standalone node. All are unsharded, because one node runs every command. */
-export function standaloneDatabases({ buckets, engine }: TorcNode): DatabaseStatus[] {
+export function standaloneDatabases({ buckets, engine, uses }: TorcNode): DatabaseStatus[] {
   return buckets.map(({ db, name }) => {
     const { keys, bytes } = storedDatabase(engine, db);
-    return { db, name, layout: 'unsharded', isClosed: false, keys, bytes, leader: null };
+    return { db, name, layout: 'unsharded', isClosed: false, keys, bytes, leader: null, use: uses.of(db) };
   });
 }

@@ -47,6 +47,8 @@ class Window {
   commands = 0;
   /** One array per database, with a row of access counts for each slot. */
   readonly slots = new Map<number, Float32Array>();
+  /** The access count of each database. */
+  readonly databases = new Map<number, number>();
   readonly keys = new HeavyHitters(SKETCH_KEYS);
   /** A ring buffer of the latest latencies. */
   readonly waitsMs = new Float64Array(MAX_WAITS);
@@ -57,6 +59,7 @@ class Window {
     if (rows === undefined && this.slots.size >= MAX_DATABASES) return;
     if (rows === undefined) this.slots.set(db, (rows = new Float32Array(ROW * SLOT_COUNT)));
     if (name !== undefined && (this.keys.size < SKETCH_KEYS || hasHeat(rows, slot))) this.keys.add(name, accesses);
+    this.databases.set(db, (this.databases.get(db) ?? 0) + accesses);
     const at = ROW * slot + COLUMNS[access];
     rows[at] = (rows[at] as number) + accesses;
   }
@@ -117,6 +120,16 @@ export class HeatMeter {
           yield { db, slot, write: rate(slot, 'write'), read: rate(slot, 'read'), copy: rate(slot, 'copy') };
       }
     }
+  }
+
+  /** The access rate of each database. */
+  databases(nowMs: number): Map<number, number> {
+    const { windows, seconds } = this.#span(nowMs);
+    const rates = new Map<number, number>();
+    for (const [db, accesses] of windows.flatMap(({ databases }) => [...databases])) {
+      rates.set(db, (rates.get(db) ?? 0) + accesses / seconds);
+    }
+    return rates;
   }
 
   /** The most frequently accessed keys, in descending order of access rate. */

@@ -59,6 +59,12 @@ export class LoadSurvey {
     return new Map(answers.flatMap(({ actor, load }) => (load === undefined ? [] : [[actor, load] as const])));
   }
 
+  /** The key accesses per second of this member's clients, by database. */
+  databaseAccesses(): { readonly db: number; readonly perSecond: number }[] {
+    const rates = this.source?.meter.databases(this.#parts.clock.monotonicMs()) ?? [];
+    return [...rates].map(([db, perSecond]) => ({ db, perSecond: Math.round(perSecond) }));
+  }
+
   #own(): MemberLoad | undefined {
     if (this.source === undefined) return undefined;
     const { affinity, clock, engine, leaderPlacement, leaders, ring } = this.#parts;

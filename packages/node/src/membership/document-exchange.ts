@@ -1,6 +1,7 @@
 /**
- * Synchronizes a small document across all members: the ACL users (`docs/internals/formats/users.md`) or the function
- * libraries. The versions of a document can be merged in any order. This file treats the document as opaque bytes.
+ * Synchronizes a small document across all members: the ACL users (`docs/internals/formats/users.md`), the function
+ * libraries, or the uses of databases. The versions of a document can be merged in any order. This file treats the
+ * document as opaque bytes.
  *
  * 1. An exchange is two-way. The request carries the sender's document, and the receiver merges it with its own. If the
  *    result differs from what was sent, the reply carries the result.
@@ -14,7 +15,7 @@
 import { equalBytes } from '@torc/base/bytes';
 import { CodecError, DiskError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
-import { FUNCTIONS, USERS } from '@torc/base/ports/transport';
+import { FUNCTIONS, USERS, USES } from '@torc/base/ports/transport';
 import { runAside } from '@torc/storage/run-aside';
 import { refused, type Answer } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -23,7 +24,7 @@ const REPLY_MS = 2000;
 const RETRY_MS = 1000;
 const CATCH_UP_MS = 1000;
 
-export type DocumentName = 'users' | 'functions';
+export type DocumentName = 'users' | 'functions' | 'uses';
 
 /** The handshake feature and the message kinds of a document. */
 interface Protocol {
@@ -35,6 +36,7 @@ interface Protocol {
 const PROTOCOLS: Readonly<Record<DocumentName, Protocol>> = {
   users: { feature: USERS, request: 'merge-users', reply: 'users-merged' },
   functions: { feature: FUNCTIONS, request: 'merge-functions', reply: 'functions-merged' },
+  uses: { feature: USES, request: 'merge-uses', reply: 'uses-merged' },
 };
 
 /** This node's copy of a document, which all members keep in sync. */
@@ -43,6 +45,8 @@ export interface DocumentReplica {
    * The encoded document. The same array is returned until the document changes, and equal documents have equal bytes.
    */
   readonly bytes: Uint8Array;
+  /** If true, this node starts no exchange unless a caller asks for a majority. A peer that has more will start one. */
+  readonly isEmpty?: boolean;
   /**
    * Merges a peer's document into the local one. Resolves when the result is durable. Rejects with a
    * `CodecError` or a `DiskError`.
@@ -138,7 +142,7 @@ export class DocumentExchange {
    */
   #onReached(actor: number): void {
     this.#confirmed.delete(actor);
-    if (this.#parts.peers.hasFeature(actor, this.#protocol.feature))
+    if (this.#parts.peers.hasFeature(actor, this.#protocol.feature) && this.#parts.replica.isEmpty !== true)
       void runAside(this.#parts.clock, this.#exchange(actor));
     else this.#noteTried(actor);
   }
@@ -167,6 +171,7 @@ export class DocumentExchange {
 
   #behind(): number[] {
     const { others, peers, replica } = this.#parts;
+    if (replica.isEmpty === true) return [];
     return others().filter(
       (actor) => peers.hasFeature(actor, this.#protocol.feature) && this.#confirmed.get(actor) !== replica.bytes,
     );

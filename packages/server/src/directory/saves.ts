@@ -3,6 +3,7 @@
  * checkpoint replaces the previous one, which is removed once the new one is complete.
  */
 import { USERS_FILE } from '../acl/users-file.ts';
+import { USES_FILE } from '@torc/node/databases/use-record';
 import { FUNCTIONS_FILE } from '../scripts/functions-file.ts';
 
 export interface SavePorts {
@@ -71,7 +72,7 @@ export class Saves {
     const name = `save-${Math.max(wallMs, newest + 1)}`;
     const writes = ports.writes();
     try {
-      await ports.checkpoint(name, [USERS_FILE, FUNCTIONS_FILE]);
+      await ports.checkpoint(name, [USERS_FILE, FUNCTIONS_FILE, USES_FILE]);
     } catch (error) {
       // Remove the partial checkpoint. Its hard links would otherwise keep obsolete tables on disk until a later SAVE
       // succeeds.

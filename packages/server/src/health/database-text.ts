@@ -1,7 +1,16 @@
 /** Describes problems with the layout of databases, each with its remedy. */
 import { sizeText } from '@torc/base/quantity-text';
 import { databaseListText } from '../join/database-list.ts';
-import type { Status } from '../status.ts';
+import { AskError } from '../net/ask-server.ts';
+import { type Status, UNSHARDED_CLASS } from '../status.ts';
+import type { ClusterView } from './cluster-view.ts';
+
+/** An unsharded database limits the ring if it has more than this share of the data or of the key accesses. */
+const LIMITING_SHARE = 0.5;
+
+/** Below these totals, the shares of a ring are not worth a note. */
+const MIN_BYTES: number = 1024 * 1024;
+const MIN_ACCESSES_PER_SECOND = 100;
 
 export function closedProblems(closed: readonly number[]): string[] {
   if (closed.length === 0) return [];
@@ -18,6 +27,40 @@ export function outgrowingProblems(node: string, { ring }: Status): string[] {
     .filter(({ bytes }) => bytes > freeBytes)
     .map(
       ({ db, bytes }) =>
-        `${node} stores ${sizeText(bytes)} of the unsharded database ${db}, and has only ${sizeText(freeBytes)} free: new nodes cannot share that database, so enlarge the disk or move keys to another database`,
+        `${node} stores ${sizeText(bytes)} of the unsharded database ${db}, and has only ${sizeText(freeBytes)} free: new nodes cannot share that database, so enlarge the disk, or run torc db shard ${db}`,
     );
+}
+
+/**
+ * Reports each unsharded database that keeps the ring from using all of its nodes. That needs more nodes than copies,
+ * because until then every node stores every key.
+ */
+export function limitingNotes({ ring, answers }: ClusterView): string[] {
+  const copies = ring.classes.find(({ name }) => name === UNSHARDED_CLASS)?.copies ?? Infinity;
+  if (ring.members.length <= copies) return [];
+  const statuses = [...answers.values()].flatMap((answer) => (answer instanceof AskError ? [] : [answer]));
+  const stored = statuses.flatMap((status) => status.ring?.databases?.unsharded ?? []);
+  const accesses = statuses.flatMap((status) => status.ring?.databases?.accesses ?? []);
+  const allBytes = sum(statuses.map(({ engine }) => engine.tableBytes));
+  const allAccesses = sum(accesses.map(({ perSecond }) => perSecond));
+  return (ring.databases?.unsharded ?? []).flatMap(({ db }) => {
+    const bytes = sum(stored.map((one) => (one.db === db ? one.bytes : 0)));
+    const perSecond = sum(accesses.map((one) => (one.db === db ? one.perSecond : 0)));
+    const shares = [
+      ...(allBytes >= MIN_BYTES ? shareText(bytes / allBytes, 'the data') : []),
+      ...(allAccesses >= MIN_ACCESSES_PER_SECOND ? shareText(perSecond / allAccesses, 'the key accesses') : []),
+    ];
+    if (shares.length === 0) return [];
+    return [
+      `the unsharded database ${db} limits the ring: it has ${shares.join(' and ')}, but uses only ${copies} of ${ring.members.length} nodes, so more nodes cannot help; torc db shows whether torc db shard ${db} is safe`,
+    ];
+  });
+}
+
+function shareText(share: number, whole: string): string[] {
+  return share > LIMITING_SHARE ? [`${Math.round(100 * Math.min(1, share))} % of ${whole}`] : [];
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
 }

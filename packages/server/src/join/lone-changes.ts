@@ -4,6 +4,7 @@
  */
 import { planFirstAddition } from '@torc/node/admin/first-addition';
 import type { ChangeStatus, Refused } from '@torc/node/admin/change-results';
+import { useWarnings } from '@torc/node/databases/use-text';
 import { FIRST_PARTITIONS, UNSHARDED_PARTITIONS } from '@torc/node/membership/first-topology';
 import type { TorcNode } from '@torc/node/node';
 import { PeerDialer } from '../peer-auth/peer-dialer.ts';
@@ -133,15 +134,14 @@ export class LoneChanges implements MemberChanges {
 }
 
 /** Tells the operator what changes for clients when this standalone node becomes a ring. */
-function conversionWarnings({ buckets, multiSlotDatabases }: TorcNode, unsharded: readonly number[]): string[] {
-  const sharded = buckets.map(({ db }) => db).filter((db) => !unsharded.includes(db));
-  const affected = sharded.filter((db) => multiSlotDatabases.has(db));
+function conversionWarnings(node: TorcNode, unsharded: readonly number[]): string[] {
+  const sharded = node.buckets.map(({ db }) => db).filter((db) => !unsharded.includes(db));
+  const affected = sharded.filter((db) => node.uses.of(db).fails !== null);
   const cure = `--unsharded ${databaseListText([...unsharded, ...affected].sort((a, b) => a - b))}`;
   return [
     `the node permanently becomes a ring member. Unsharded databases: ${databaseListText(unsharded)}. Sharded databases: ${databaseListText(sharded)}; in these, commands that change several keys atomically need those keys in one slot, or fail with CROSSSLOT`,
-    ...affected.map(
-      (db) => `clients have run such commands over several slots in database ${db}: to keep them working, add ${cure}`,
-    ),
+    ...useWarnings(new Map(sharded.map((db) => [db, node.uses.of(db)])), node.wallMs()),
+    ...(affected.length === 0 ? [] : [`to keep these commands working, add ${cure}`]),
     'a ring of two members needs both for a majority: add a third to tolerate a failure',
   ];
 }

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Status } from '../../src/status.ts';
-import { outgrowingProblems } from '../../src/health/database-text.ts';
+import type { ClusterView } from '../../src/health/cluster-view.ts';
+import { limitingNotes, outgrowingProblems } from '../../src/health/database-text.ts';
 
 const GIB = 2 ** 30;
 
@@ -14,4 +15,17 @@ test('torc status warns when an unsharded database is larger than the free disk 
     problemsAt(20 * GIB).join('\n'),
     /^n2 stores 30.* of the unsharded database 2, and has only 20.* free.*$/,
   );
+});
+
+test('torc status names an unsharded database with most of the data or accesses, once there are spare nodes', () => {
+  const notesOf = (nodes: number, gib: number, perSecond: number): string => {
+    const accesses = [1000, perSecond].map((rate, db) => ({ db, perSecond: rate }));
+    const databases = { unsharded: [{ db: 1, bytes: gib * GIB }], accesses };
+    const ring = { members: Array(nodes), classes: [{ name: 'unsharded', copies: 3 }], databases };
+    const answers = new Map([['n1', { ring, engine: { tableBytes: 10 * GIB } }]]);
+    return limitingNotes({ ring, answers } as unknown as ClusterView).join();
+  };
+  assert.match(notesOf(5, 9, 0), /^the unsharded database 1 limits the ring: it has 90 % of the data, .* 3 of 5 nodes/);
+  assert.match(notesOf(4, 1, 3000), /it has 75 % of the key accesses, .* torc db shard 1 /);
+  assert.deepEqual([notesOf(3, 9, 3000), notesOf(5, 1, 500)], ['', '']);
 });

@@ -1,4 +1,4 @@
-/** The messages with which a member learns what the others store in each database. */
+/** The messages with which a member learns what the others store in each database, and how it is used. */
 import type { Reply, Request } from './envelope.ts';
 
 /** Sent only to nodes that advertise the protocol feature `databases`. */
@@ -28,4 +28,17 @@ export interface Databases extends Reply {
   /** The number by which backups recognize the sender's store, or 0: u53. */
   readonly storeId: number;
   readonly stored: readonly StoredDatabase[];
+}
+
+/** Sends the sender's record of database uses for the receiver to merge. It needs the protocol feature `uses`. */
+export interface MergeUses extends Request {
+  readonly kind: 'merge-uses';
+  readonly document: Uint8Array;
+}
+
+/** Confirms that the record was merged and is durable. */
+export interface UsesMerged extends Reply {
+  readonly kind: 'uses-merged';
+  /** The record after the merge. Present only if it differs from the one in the request. */
+  readonly document?: Uint8Array;
 }

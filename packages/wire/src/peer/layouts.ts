@@ -183,6 +183,8 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   surveyed: [71, struct({ ...reply, room: oneOf(ROOMS, 'room'), hasOldCopies: flag, served })],
   'take-stock': [72, struct({ ...request, partitions: list(u32, 'replicas') })],
   stock: [73, struct({ ...reply, storedBytes: u53, freeBytes: u53, drainedFor: u32, reached })],
+  'merge-uses': [124, struct({ ...request, document })],
+  'uses-merged': [125, struct({ ...reply, document: optional(document) })],
   'ask-databases': [74, struct(request)],
   databases: [75, struct({ ...reply, epoch: u53, hints: u53, hasStagedCopy: flag, storeId: u53, stored })],
 };

@@ -9,7 +9,7 @@
  * clock to that timestamp. Every request carries its remaining timeout. This is a duration instead of a deadline,
  * because the nodes' clocks differ.
  */
-import type { AskDatabases, Databases } from './database-messages.ts';
+import type { AskDatabases, Databases, MergeUses, UsesMerged } from './database-messages.ts';
 import type { Reply, Request, Sent } from './envelope.ts';
 import type { LoadMessage } from './load-messages.ts';
 import type { Stock, Survey, Surveyed, TakeStock } from './move-messages.ts';
@@ -323,6 +323,8 @@ export type PeerMessage =
   | Time
   | TakeStock
   | Stock
+  | MergeUses
+  | UsesMerged
   | AskDatabases
   | Databases
   | AskReport

@@ -178,6 +178,8 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   'scripts-managed': fields({ kind: only('scripts-managed'), ...reply, hasKilled: fc.boolean() }),
   'merge-functions': fields({ kind: only('merge-functions'), ...request, document: bytes }),
   'functions-merged': fields({ kind: only('functions-merged'), ...reply }, { document: bytes }),
+  'merge-uses': fields({ kind: only('merge-uses'), ...request, document: bytes }),
+  'uses-merged': fields({ kind: only('uses-merged'), ...reply }, { document: bytes }),
   'ask-report': fields({ kind: only('ask-report'), ...request, isDetailed: fc.boolean() }),
   report: fields({ kind: only('report'), ...reply, document: bytes }),
   'ask-time': fields({ kind: only('ask-time'), ...request }),

@@ -138,6 +138,8 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
   'scripts-managed': { kind: 'scripts-managed', ...reply, hasKilled: false },
   'merge-functions': { kind: 'merge-functions', ...request, document: asciiBytes('body') },
   'functions-merged': { kind: 'functions-merged', ...reply },
+  'merge-uses': { kind: 'merge-uses', ...request, document: asciiBytes('body') },
+  'uses-merged': { kind: 'uses-merged', ...reply },
   'ask-report': { kind: 'ask-report', ...request, isDetailed: true },
   report: { kind: 'report', ...reply, document: asciiBytes('{}') },
   'ask-time': { kind: 'ask-time', ...request },

@@ -1,11 +1,11 @@
 /** TORC.DB: the server side of `torc db`. */
 import { SYNTAX_ERROR } from '@torc/commands/args';
 import { RING_ONLY } from '@torc/commands/errors';
-import { answerError } from '@torc/commands/render';
+import { answerError, type Render } from '@torc/commands/render';
 import { LAYOUTS, standaloneDatabases } from '@torc/node/admin/database-api';
 import { parseDatabaseList } from '../../join/database-list.ts';
 import { PeerListError } from '../../join/peer-list.ts';
-import type { AdminContainer } from '../server-info.ts';
+import type { AdminCall, AdminContainer } from '../server-info.ts';
 import { answerOf } from './change.ts';
 
 /** Maximum length of a list of databases. */
@@ -19,9 +19,21 @@ export const torcDb: AdminContainer = {
   shared: { flags: ['admin', 'stale', 'no_multi'], complexity: 'O(P) with P partitions' },
   subcommands: {
     list: {
-      summary: 'Returns the databases with their layouts, sizes and leaders, as JSON.',
+      summary: 'Returns the databases with their layouts, sizes, leaders and recorded uses, as JSON.',
       run: ({ node, reply }) => answerOf(standaloneDatabases(node))(reply),
-      onRing: async (_, ring) => answerOf(await ring.databases.list()),
+      async onRing({ node }, ring) {
+        await node.member?.uses.readMajority();
+        return answerOf(await ring.databases.list());
+      },
+    },
+    clearuses: {
+      since: '0.3.0',
+      summary:
+        'Discards the recorded uses that sharding would affect, in databases such as 3 or 1-15, and returns all databases as JSON.',
+      syntax: 'databases',
+      comesAfterAll: true,
+      begin: clearUses,
+      run: ({ reply, result }) => (result as Render)(reply),
     },
     layout: {
       summary: 'Changes the layout of empty databases, such as 3 or 1-15, and returns all databases as JSON.',
@@ -40,3 +52,22 @@ export const torcDb: AdminContainer = {
     },
   },
 };
+
+async function clearUses(call: AdminCall): Promise<Render> {
+  const { node, ringHost } = call;
+  const { member, uses } = node;
+  let databases: readonly number[];
+  try {
+    databases = parseDatabaseList(call.text(2, MAX_CHARS));
+  } catch (error) {
+    if (!(error instanceof PeerListError)) throw error;
+    return answerError(`ERR ${error.message}`);
+  }
+  // The clearing must be dated after the entries of members whose clocks are ahead.
+  await member?.uses.exchangeWithAll();
+  await uses.clear(databases);
+  const isStored = (await member?.uses.exchangeWithAll()) ?? true;
+  if (isStored) return answerOf((await ringHost?.ring.databases.list()) ?? standaloneDatabases(node));
+  const message = 'the record was cleared on too few members: the others follow when they can be reached';
+  return answerOf({ refused: 'unavailable', message });
+}

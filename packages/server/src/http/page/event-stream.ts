@@ -8,6 +8,7 @@ import { HttpError } from '../http-error.ts';
 import { SAFE_HEADERS } from '../responses.ts';
 import { activityFor } from './activity.ts';
 import type { Feed, Viewer } from './feed.ts';
+import { shardingFindingsFor } from './sharding-findings.ts';
 
 /** Published in `docs/reference/limits.md`. */
 export const MAX_VIEWERS = 64;
@@ -27,7 +28,13 @@ export function streamFeed(feed: Feed, info: ServerInfo, caller: Caller, outgoin
     // A slow reader misses events instead of making the node queue them. Each event contains the whole state.
     if (outgoing.writableNeedDrain) return;
     const databases = info.node.buckets.map(({ db }) => db);
-    const snapshot = rights.allows('torc.status') ? { ...overview, ...activityFor(rights, details, databases) } : null;
+    const snapshot = rights.allows('torc.status')
+      ? {
+          ...overview,
+          ...activityFor(rights, details, databases),
+          shardingFindings: shardingFindingsFor(rights, info.node),
+        }
+      : null;
     const samples = snapshot === null ? [] : feed.history.since(sentUntilMs);
     sentUntilMs = samples.at(-1)?.timeMs ?? 0;
     outgoing.write(`data: ${JSON.stringify({ user, databases, snapshot, samples } satisfies Update)}\n\n`);

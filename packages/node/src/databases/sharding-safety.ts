@@ -1,0 +1,19 @@
+/** Decides from the record of uses (`use-record.ts`) whether a database may be sharded without an operator's order. */
+import type { TorcNode } from '../node.ts';
+import { useWarnings } from './use-text.ts';
+
+export interface ShardingSafety {
+  /** False if a recorded command would fail, or if the record may be incomplete. Lost atomicity is only a warning. */
+  readonly isSafe: boolean;
+  /** One sentence for each finding. They quote clients' keys, so they must not be logged. */
+  readonly warnings: readonly string[];
+}
+
+/** On a ring, this first collects the records of the other members, which can take two seconds. */
+export async function shardingSafety(node: TorcNode, db: number): Promise<ShardingSafety> {
+  const isCurrent = (await node.member?.uses.exchangeWithAll()) ?? true;
+  const use = node.uses.of(db);
+  const warnings = useWarnings(new Map([[db, use]]), node.wallMs());
+  if (!isCurrent) warnings.push(`too few members have reported how database ${db} is used: try again when they are up`);
+  return { isSafe: isCurrent && use.verdict !== 'fails' && use.verdict !== 'unknown', warnings };
+}

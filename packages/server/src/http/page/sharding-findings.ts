@@ -1,0 +1,23 @@
+/** Lists the recorded uses that sharding would affect, without the keys that a user may not see. */
+import type { Rights } from '@torc/commands/acl/rights';
+import type { ShardingFinding } from '@torc/dashboard/model';
+import { unshardedUses } from '@torc/node/admin/database-api';
+import type { Use } from '@torc/node/databases/use-record';
+import type { TorcNode } from '@torc/node/node';
+
+export function shardingFindingsFor(rights: Rights, node: TorcNode): ShardingFinding[] | null {
+  if (!rights.allows('torc.db|list')) return null;
+  const finding = (db: number, effect: ShardingFinding['effect'], use: Use | null): ShardingFinding[] => {
+    if (use === null) return [];
+    return [{ databases: [db], effect, timeMs: use.atMs, example: rights.readable(db) ? '' : use.example }];
+  };
+  const uses = [...unshardedUses(node)];
+  const findings = uses.flatMap(([db, { fails, losesAtomicity }]) => [
+    ...finding(db, 'fails', fails),
+    ...finding(db, 'loses-atomicity', losesAtomicity),
+  ]);
+  const unknown = uses.filter(([, use]) => use.unrecordedBeforeMs !== null);
+  if (unknown.length === 0) return findings;
+  const timeMs = Math.max(...unknown.map(([, use]) => use.unrecordedBeforeMs ?? 0));
+  return [...findings, { databases: unknown.map(([db]) => db), effect: 'unknown', timeMs, example: '' }];
+}
