@@ -332,6 +332,11 @@ export interface TransactionTraits {
    */
   readonly readsEngine?: boolean | undefined;
   /**
+   * Whether the command accesses all keys of its database. If one node has them all, the command may be part of a
+   * transaction or script, in which neither its `begin` nor its `onRing` is called.
+   */
+  readonly coversDatabase?: boolean | undefined;
+  /**
    * Whether the command opens collections. It then needs a leader or a whole replica, and writes through a write set.
    * Default: true in the groups of the collection types.
    */

@@ -14,6 +14,7 @@ import {
   wrongArity,
 } from './errors.ts';
 import { commandLevel } from './routing/levels.ts';
+import { hasOneLeader } from './routing/shared-arc.ts';
 import type { CommandTable } from './table/command-table.ts';
 import { MAX_QUEUED_BYTES, MAX_QUEUED_COMMANDS, type Transaction } from './transaction.ts';
 
@@ -84,11 +85,11 @@ function reject(call: Call, command: Command | undefined, text: string): undefin
 
 function enqueue(call: Call, command: Command, transaction: Transaction<Command>): undefined {
   const { reply } = call;
-  const needsBegin = command.begin !== undefined && command.mayQueue?.(call) !== true;
-  if (needsBegin || command.flags.includes('no_multi')) {
+  if (!mayQueue(call, command, transaction.db ?? call.db)) {
     transaction.hasFailed = true;
     reply.error('ERR Command not allowed inside a transaction');
   } else if (transaction.enqueue(command, call.args)) {
+    transaction.db = command.selects?.(call) ?? transaction.db;
     reply.status('QUEUED');
     call.server.onQueued(command, call);
   } else {
@@ -97,6 +98,12 @@ function enqueue(call: Call, command: Command, transaction: Transaction<Command>
       `ERR transaction too large: the limit is ${MAX_QUEUED_COMMANDS} commands and ${MAX_QUEUED_BYTES} bytes`,
     );
   }
+}
+
+function mayQueue(call: Call, command: Command, db: number): boolean {
+  if (command.flags.includes('no_multi')) return false;
+  if (command.begin === undefined || command.mayQueue?.(call) === true) return true;
+  return command.coversDatabase === true && hasOneLeader(call, db);
 }
 
 /**

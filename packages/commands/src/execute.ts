@@ -114,7 +114,10 @@ function sendEvents({ node, session, waitBatch }: Call): void {
 function runPrepared(call: Call, command: Command, prepared: Prepared): Promise<Prepared> | undefined {
   const { result, failure, finish, pageLoads } = prepared;
   if (failure !== undefined) return failUnstarted(call, command, failure);
-  if (finish !== undefined) return finishLong(call, command, finish);
+  if (finish !== undefined) {
+    // A long run that has read keys must not apply its writes in the middle of their flush.
+    return call.node.holds.barrierOf(call.db)?.waited.then(() => prepared) ?? finishLong(call, command, finish);
+  }
   if (prepared === RETRY_LONG) return waitForHolds(call, command, RETRY_LONG) ?? runLong(call, command, true);
   const wait = command.begin === undefined ? waitForHolds(call, command, RETRY) : undefined;
   if (wait !== undefined) return wait;

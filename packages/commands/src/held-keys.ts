@@ -22,6 +22,13 @@ export function blockingCommand(call: Call, command: Command): Hold | undefined 
   return holds[0];
 }
 
+/** Returns the barrier of a flush of the call's database. A script may have selected that database after its start. */
+export function blockingFlush({ db, keyspace, node }: Call): Hold | undefined {
+  const barrier = keyspace === node.keyspace ? node.holds.barrierOf(db) : undefined;
+  if (barrier !== undefined) barrier.isAwaited = true;
+  return barrier;
+}
+
 /** Returns the holds of the long commands and transactions that have accessed one of this command's keys. */
 export function sharedHoldsOn(call: Call, command: Command): Hold[] {
   const holds = call.node.holds.all.filter(({ isExclusive }) => !isExclusive);
@@ -34,7 +41,8 @@ function blockingScript(call: Call, command: Command): Hold | undefined {
   const { holds } = node;
   // A command that runs without a leader works on copies of the records.
   if (keyspace !== node.keyspace || !holds.all.some(({ isExclusive }) => isExclusive)) return undefined;
-  if (ringHost === undefined && command.writes) return holds.exclusiveAt(db, 0);
+  const own = ringHost === undefined && command.writes ? holds.exclusiveAt(db, 0) : undefined;
+  if (own !== undefined) return own;
   const calls = command.runsQueue === true ? queuedCalls(call, MAX_LEADING_KEYS) : [{ call, command }];
   const script = calls.find((one) => one.command.script !== undefined);
   if (script !== undefined) return holds.exclusiveAt(script.call.db, localScriptAt ?? scriptContext?.position ?? 0);

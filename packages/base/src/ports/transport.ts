@@ -146,6 +146,9 @@ export const BUSY_NOTICES = 'busy-notices';
 /** Feature: the node records the uses that sharding would affect, and answers `merge-uses`. */
 export const USES = 'uses';
 
+/** Feature: as the leader of an unsharded database, the node runs DBSIZE, FLUSHDB and the commands that list keys. */
+export const WHOLE_DATABASE = 'whole-database';
+
 /** Feature: the node stores function libraries. Like `USERS`, it is not announced by an embedded node. */
 export const FUNCTIONS = 'functions';
 
@@ -177,6 +180,7 @@ export const FEATURES: readonly string[] = [
   REDIS_8_COMMANDS,
   BUSY_NOTICES,
   USES,
+  WHOLE_DATABASE,
 ];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {

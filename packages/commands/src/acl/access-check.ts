@@ -19,7 +19,6 @@ export function accessRefusal(call: Call, command: Command): string | undefined 
   if (transaction?.isOpen !== true) return refusalOf(call, command, call.db);
   const refusal = refusalOf(call, command, transaction.db ?? call.db);
   if (refusal !== undefined) return refusal;
-  transaction.db = command.selects?.(call) ?? transaction.db;
   if (command.runsQueue !== true || transaction.hasFailed) return undefined;
   for (const queued of queuedCalls(call)) {
     const denied = refusalOf(queued.call, queued.command, queued.call.db);

@@ -1,13 +1,25 @@
-/** FLUSHDB and FLUSHALL delete the keys that exist when they begin, page by page, while other commands run. */
+/**
+ * FLUSHDB and FLUSHALL. A standalone node, or the leader of an unsharded database, deletes the keys while other
+ * commands wait. In a sharded database they are deleted page by page while other commands run.
+ */
 import { reasonOf, Refusal } from '@torc/base/errors';
+import { MAX_CHANGE_BYTES } from '@torc/node/store/running-command';
+import type { EngineKey } from '@torc/storage/key';
 import { WRITE } from '../acl/user.ts';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
+import { CommandAborted } from '../errors.ts';
 import { answerError, REJECTION_CODES, type Render } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
+import { outcomeReply } from '../routing/outcome-reply.ts';
+import { isError, lineOf } from '../routing/reply-parts.ts';
+import type { Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { removeAtLeaders } from './remove-keys.ts';
 import { walkKeys } from './walk.ts';
+import { askLeader, placeOf, requireWholeDatabase, transactionKeys, wholeDatabase } from './whole-database.ts';
+
+const flushing = wholeDatabase(flushInTransaction);
 
 const flushdb: Row = {
   name: 'flushdb',
@@ -21,13 +33,12 @@ const flushdb: Row = {
   syntax: '[ASYNC | SYNC]',
   everyKeyAccess: WRITE,
   databases: (_args, db) => [db],
-  begin: (call) => flush(call, [call.db]),
+  ...flushing,
   run(call): void {
-    const { reply } = call;
-    if (call.result === SYNTAX_ERROR) return reply.error(SYNTAX_ERROR);
     call.waitForAll();
-    reply.ok();
+    flushing.run(call);
   },
+  begin: (call) => flushHere(call, [call.db]),
   comesAfterAll: true,
   onRing: (call, _ring, ringHost) => flushThere(call, ringHost, [call.db]),
 };
@@ -37,11 +48,9 @@ const flushall: Row = {
   name: 'flushall',
   summary: 'Deletes every key in all databases.',
   databases: () => 'all',
-  begin: (call) =>
-    flush(
-      call,
-      call.node.buckets.map(({ db }) => db),
-    ),
+  coversDatabase: false,
+  places: (call) => allDatabases(call).map(placeOf),
+  begin: (call) => flushHere(call, allDatabases(call)),
   onRing: (call, ring, ringHost) => flushThere(call, ringHost, ring.buckets),
 };
 
@@ -51,24 +60,45 @@ const BUCKETS_AT_ONCE = 4;
 const STRANDED =
   'UNAVAILABLE this node holds writes that it accepted without a majority (hints), and a flush would not delete them: retry when a majority of the replicas is up; nothing was deleted';
 
-/** Deletes all keys of these databases. Resolves with an error reply if the arguments are invalid. */
-async function flush(call: Call, dbs: readonly number[]): Promise<string | undefined> {
+const INCOMPLETE = 'some keys may not have been deleted: flush again';
+
+const TOO_LARGE = `ERR inside a transaction or script, FLUSHDB may write at most ${MAX_CHANGE_BYTES} bytes: run it by itself; nothing was deleted`;
+
+/** Matches a leader's reply if a change of the ring has interrupted its flush, or if it runs an earlier release. */
+const LEADER_CANNOT_FLUSH = /^(UNAVAILABLE|ERR malformed forwarded command)/;
+
+function allDatabases({ node }: Call): number[] {
+  return node.buckets.map(({ db }) => db);
+}
+
+function* flushInTransaction(call: Call): Steps {
+  const { db, keyspace, next, reply } = call;
+  if (!isSound(call)) return reply.error(SYNTAX_ERROR);
+  const remove = ({ bytes, start, end }: EngineKey): boolean => {
+    keyspace.write(db, bytes, start, end, next.deletion());
+    if (keyspace.pendingBytes > MAX_CHANGE_BYTES) throw new CommandAborted(TOO_LARGE);
+    return false;
+  };
+  yield* transactionKeys(call).list({ from: 0, most: Infinity, onExpired: remove }, remove);
+  reply.ok();
+}
+
+async function flushHere(call: Call, dbs: readonly number[]): Promise<Render> {
   const { server, node } = call;
-  if (!isSound(call)) return SYNTAX_ERROR;
+  if (!isSound(call)) return answerError(SYNTAX_ERROR);
+  requireWholeDatabase(call);
   const refusedBefore = server.refusedBatches;
-  for (const db of dbs) await node.deleteRange(db);
+  const isComplete = await node.flushDatabases(dbs, call.ringHost === undefined ? undefined : call.partition);
   // The deletes span several write batches, but the reply waits only for the last one. An earlier batch may have been
   // rejected because the disk was full. Detect that from the server's count of rejected batches.
   if (server.refusedBatches !== refusedBefore) {
     throw new Refusal('disk-full', 'the disk was temporarily full: some keys may not have been deleted; flush again');
   }
-  return undefined;
+  if (!isComplete) return answerError(`UNAVAILABLE the flush was interrupted; ${INCOMPLETE}`);
+  return (reply) => reply.ok();
 }
 
-/**
- * Deletes all keys of these databases in a cluster, by having the keys' leaders write tombstones. After an error, some
- * keys may remain.
- */
+/** Has the leaders delete all keys of these databases. After an error, some keys may remain. */
 async function flushThere(call: Call, ringHost: RingAccess, dbs: readonly number[]): Promise<Render> {
   if (!isSound(call)) return answerError(SYNTAX_ERROR);
   if (ringHost.ring.hasStrandedHints) return answerError(STRANDED);
@@ -77,13 +107,26 @@ async function flushThere(call: Call, ringHost: RingAccess, dbs: readonly number
       dbs.slice(at, at + BUCKETS_AT_ONCE).map((db) => flushBucket(call, ringHost, db)),
     );
     const problem = problems.find((one) => one !== undefined);
-    if (problem === undefined) continue;
-    return answerError(`${reasonOf(problem)}; some keys may not have been deleted: flush again`);
+    if (problem !== undefined) return answerError(`${reasonOf(problem)}; ${INCOMPLETE}`);
   }
   return (reply) => reply.ok();
 }
 
+/** Resolves to an error reply if some keys may remain. */
 async function flushBucket(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {
+  // The leader's deletes belong to no request, so it cannot apply other consistency levels to them.
+  const needsMajority = call.session.writeLevel === 'quorum' || call.session.writeLevel === 'strict';
+  const outcome = needsMajority ? await askLeader(call, ringHost, db, 'FLUSHDB') : undefined;
+  if (outcome === undefined || outcome.outcome === 'rejected') return flushKeyByKey(call, ringHost, db);
+  const reply = outcomeReply(outcome);
+  if (!isError(reply)) return undefined;
+  const problem = lineOf(reply);
+  return outcome.outcome === 'answered' && LEADER_CANNOT_FLUSH.test(problem)
+    ? flushKeyByKey(call, ringHost, db)
+    : problem;
+}
+
+async function flushKeyByKey(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {
   let problem: string | undefined;
   const take = async (keys: readonly Uint8Array[]): Promise<boolean> => {
     problem = await removeAtLeaders(call, ringHost, db, keys);

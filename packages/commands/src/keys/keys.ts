@@ -1,9 +1,17 @@
 /** KEYS, DBSIZE and RANDOMKEY: commands about all keys of a database. */
 import { Glob } from '@torc/base/glob';
+import type { KeyVisit } from '@torc/node/store/key-walk';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { answerError } from '../render.ts';
+import type { KeyFilter } from '../acl/rights.ts';
+import type { Call } from '../call.ts';
+import type { Render } from '../render.ts';
+import { outcomeReply } from '../routing/outcome-reply.ts';
+import { isError } from '../routing/reply-parts.ts';
+import { keyScope } from '../routing/scan-scope.ts';
+import type { Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { deferred, eachKey, LAST_POSITION } from './walk.ts';
+import { askLeader, transactionKeys, visibleKeys, wholeDatabase } from './whole-database.ts';
 
 /** Limits for the reply of KEYS, which is held in memory. A larger result is an error. */
 const MAX_KEYS = 1_000_000;
@@ -19,27 +27,52 @@ const keys: Row = {
   complexity: 'O(N)',
   syntax: 'pattern:pattern',
   ...deferred(async (call) => {
-    const glob = new Glob(call.copy(1));
-    // The keys are encoded as they are found, so that the last turn only copies bytes.
-    const found = new ReplyBuffer();
-    let [count, foundBytes] = [0, 0];
-    const isTooMuch = (): boolean => count > MAX_KEYS || foundBytes > MAX_BYTES;
-    const failed = await eachKey(call, {}, (bytes, start, end) => {
-      if (!glob.isAll && !glob.matches(bytes, start, end)) return false;
-      count += 1;
-      foundBytes += end - start;
-      if (!isTooMuch()) found.bulk(bytes, start, end);
-      return isTooMuch();
-    });
-    if (isTooMuch()) return answerError(`ERR more than ${MAX_KEYS} keys or ${MAX_BYTES} bytes match: use SCAN`);
-    if (failed !== undefined) return failed;
-    return (reply) => {
-      reply.array(count);
-      reply.reserveValues(found.end);
-      reply.append(found);
-    };
+    const matches = new Matches(call.copy(1));
+    return (await eachKey(call, {}, matches.add)) ?? matches.render;
+  }),
+  ...wholeDatabase(function* (call): Steps {
+    const matches = new Matches(call.copy(1));
+    yield* transactionKeys(call).list({ from: 0, most: Infinity }, ifVisible(call, matches.add));
+    matches.render(call.reply);
   }),
 };
+
+/** The reply of KEYS. The keys are encoded as they are found, so that the last turn only copies bytes. */
+class Matches {
+  readonly #glob: Glob;
+  readonly #found = new ReplyBuffer();
+  #count = 0;
+  #keyBytes = 0;
+
+  constructor(pattern: Uint8Array) {
+    this.#glob = new Glob(pattern);
+  }
+
+  get #isTooMuch(): boolean {
+    return this.#count > MAX_KEYS || this.#keyBytes > MAX_BYTES;
+  }
+
+  /** Returns true if the search can stop. */
+  readonly add: KeyFilter = (bytes, start, end) => {
+    if (!this.#glob.isAll && !this.#glob.matches(bytes, start, end)) return false;
+    this.#count += 1;
+    this.#keyBytes += end - start;
+    if (!this.#isTooMuch) this.#found.bulk(bytes, start, end);
+    return this.#isTooMuch;
+  };
+
+  readonly render: Render = (reply) => {
+    if (this.#isTooMuch) return reply.error(`ERR more than ${MAX_KEYS} keys or ${MAX_BYTES} bytes match: use SCAN`);
+    reply.array(this.#count);
+    reply.reserveValues(this.#found.end);
+    reply.append(this.#found);
+  };
+}
+
+function ifVisible(call: Call, visit: KeyFilter): KeyVisit {
+  const isVisible = visibleKeys(call);
+  return ({ bytes, start, end }) => isVisible?.(bytes, start, end) !== false && visit(bytes, start, end);
+}
 
 const dbsize: Row = {
   name: 'dbsize',
@@ -49,25 +82,33 @@ const dbsize: Row = {
   tips: ['request_policy:all_shards', 'response_policy:agg_sum'],
   since: '1.0.0',
   summary:
-    'Counts the keys in the database. On a standalone node, the count may include keys that expired in the last few seconds. On a ring, counting scans all keys.',
-  readsEngine: true,
-  run(call): void {
-    call.waitForAll();
-    call.reply.integer(call.node.engine.valueCount(call.db));
-  },
+    'Counts the keys in the database, including expired ones that are not deleted yet. A sharded database is scanned, and counts only live keys.',
+  ...wholeDatabase(countKeys),
   comesAfterAll: true,
-  /** Scans all keys, because the nodes' own counts include follower replicas and may be stale. */
-  async onRing(call) {
-    let count = 0;
-    const counted = (): boolean => {
-      count += 1;
-      return false;
-    };
-    // Count all keys regardless of the user's ACL, as a standalone node does.
-    const failed = await eachKey(call, {}, counted, () => true);
-    return failed ?? ((reply) => reply.integer(count));
+  async onRing(call, _ring, ringHost) {
+    const { db } = call;
+    const isInScope = keyScope(ringHost, db)?.(0) ?? true;
+    const outcome = isInScope ? await askLeader(call, ringHost, db, 'DBSIZE') : undefined;
+    const reply = outcome && outcomeReply(outcome);
+    return reply === undefined || isError(reply) ? countByScan(call) : (into) => into.raw(reply);
   },
 };
+
+function* countKeys(call: Call): Steps {
+  call.reply.integer(yield* transactionKeys(call).count());
+}
+
+/** A node's own count would include the partitions that it follows. A scan can also do without a leader. */
+async function countByScan(call: Call): Promise<Render> {
+  let count = 0;
+  const counted = (): boolean => {
+    count += 1;
+    return false;
+  };
+  // Count all keys regardless of the user's ACL, as a standalone node does.
+  const failed = await eachKey(call, {}, counted, () => true);
+  return failed ?? ((reply) => reply.integer(count));
+}
 
 /**
  * RANDOMKEY starts at a random hash position and then skips a random number of keys, up to this limit. Keys that share
@@ -83,18 +124,36 @@ const randomkey: Row = {
   summary: 'Returns a random key from the database.',
   // Keys are not chosen with equal probability, because that would require a full scan.
   ...deferred(async (call) => {
-    const from = Math.floor(call.server.random() * (LAST_POSITION + 1));
-    let passing = Math.floor(call.server.random() * MAX_PASSED);
-    let found: Uint8Array | undefined;
-    const visit = (bytes: Uint8Array, start: number, end: number): boolean => {
-      found = bytes.slice(start, end);
-      passing -= 1;
-      return passing < 0;
-    };
-    let failed = await eachKey(call, { from }, visit);
-    if (found === undefined) failed ??= await eachKey(call, {}, visit);
-    return failed ?? ((reply) => reply.value(found ?? null));
+    const pick = new RandomPick(call);
+    let failed = await eachKey(call, { from: pick.from }, pick.visit);
+    if (pick.key === undefined) failed ??= await eachKey(call, {}, pick.visit);
+    return failed ?? ((reply) => reply.value(pick.key ?? null));
+  }),
+  ...wholeDatabase(function* (call): Steps {
+    const pick = new RandomPick(call);
+    const visit = ifVisible(call, pick.visit);
+    yield* transactionKeys(call).list({ from: pick.from, most: Infinity }, visit);
+    if (pick.key === undefined) yield* transactionKeys(call).list({ from: 0, most: Infinity }, visit);
+    call.reply.value(pick.key ?? null);
   }),
 };
+
+class RandomPick {
+  readonly from: number;
+  key: Uint8Array | undefined;
+  #passing: number;
+
+  constructor({ server }: Call) {
+    this.from = Math.floor(server.random() * (LAST_POSITION + 1));
+    this.#passing = Math.floor(server.random() * MAX_PASSED);
+  }
+
+  /** Returns true if the search can stop. */
+  readonly visit: KeyFilter = (bytes, start, end) => {
+    if (this.#passing >= 0) this.key = bytes.slice(start, end);
+    this.#passing -= 1;
+    return this.#passing < 0;
+  };
+}
 
 export const KEYS_ROWS: readonly Row[] = [keys, dbsize, randomkey];

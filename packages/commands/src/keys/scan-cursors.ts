@@ -24,6 +24,7 @@ const TOKEN_RANGE: number = 2 ** TOKEN_BITS;
  */
 const COUNT_BITS = 17;
 const TOKENS: number = 2 ** COUNT_BITS - 1;
+const ACTOR_STRIDE = 50_069;
 const BOOTS: number = 2 ** (TOKEN_BITS - COUNT_BITS);
 
 /**
@@ -49,13 +50,15 @@ export class ScanCursors {
   /** The stored SCAN resume points, oldest first. The map's key is the token that is embedded in the cursor. */
   readonly #places = new Map<number, KeptPlace>();
   #keyBytes = 0;
-  #given = 0;
+  #given: number;
 
   /**
    * `boot` is the node's boot number, which increases with every start. It is encoded in cursors to tell them from
-   * those issued before a restart.
+   * those issued before a restart. Each `actor` starts its tokens elsewhere, because a script may get a cursor from one
+   * leader and pass it to the next.
    */
-  constructor(boot: number) {
+  constructor(boot: number, actor = 1) {
+    this.#given = ((actor - 1) * ACTOR_STRIDE) % TOKENS;
     this.#bootBits = (boot % BOOTS) * 2 ** COUNT_BITS;
   }
 

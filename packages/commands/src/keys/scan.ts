@@ -1,13 +1,16 @@
 /** SCAN: returns a page of keys and the cursor of the next page. */
 import { Glob } from '@torc/base/glob';
 import { PAGE, TYPE_NAMES, type ValueType } from '@torc/base/record/value-type';
+import type { KeyVisit, KeyWalkEnd } from '@torc/node/store/key-walk';
 import type { KeyFilter } from '../acl/rights.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { answerError, failure, type Render } from '../render.ts';
+import type { Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
 import { deferred, LAST_POSITION } from './walk.ts';
+import { transactionKeys, visibleKeys, wholeDatabase } from './whole-database.ts';
 
 interface Asked {
   readonly cursor: number;
@@ -36,11 +39,13 @@ export const scan: Row = {
   summary: 'Returns a page of the keys in the database, and the cursor for the next page.',
   syntax: 'cursor:integer [MATCH pattern:pattern] [COUNT count:integer] [TYPE type]',
   ...deferred((call) => scanPage(call, false)),
+  ...wholeDatabase(scanInTransaction),
 };
 
 export const torcScan: Row = {
   ...scan,
   name: 'torc.scan',
+  coversDatabase: false,
   tips: ['nondeterministic_output'],
   since: '0.2.0',
   summary: 'Like SCAN, but covers the whole ring even with `--key-scope node`, and fails rather than repeat a key.',
@@ -73,22 +78,41 @@ function isWanted({ glob, isVisible }: Asked, bytes: Uint8Array, start: number, 
   return (glob === undefined || glob.matches(bytes, start, end)) && isVisible?.(bytes, start, end) !== false;
 }
 
-async function localPage({ db, node, server }: Call, asked: Asked): Promise<Render> {
+async function localPage(call: Call, asked: Asked): Promise<Render> {
+  const { db, node, server } = call;
   const keys: Uint8Array[] = [];
   const start = server.scanCursors.start(db, asked.cursor);
   if (start === undefined) return page(0, keys);
   const range = { from: start.position, to: LAST_POSITION, behind: start.behind, most: asked.count };
+  return page(cursorAfter(server, db, await node.keys(db, range, collector(asked, keys))), keys);
+}
+
+function* scanInTransaction(call: Call): Steps {
+  const { db, reply, server } = call;
+  const asked = parse(call);
+  if (typeof asked === 'string') return reply.error(asked);
+  const start = Number.isSafeInteger(asked.cursor) ? server.scanCursors.start(db, asked.cursor) : undefined;
+  if (start === undefined) return page(0, [])(reply);
+  const keys: Uint8Array[] = [];
+  const range = { from: start.position, behind: start.behind, most: asked.count };
+  const end = yield* transactionKeys(call).list(range, collector(asked, keys));
+  page(cursorAfter(server, db, end), keys)(reply);
+}
+
+/** Returns a visitor that adds copies of the wanted keys to `keys`. */
+function collector(asked: Asked, keys: Uint8Array[]): KeyVisit {
   let foundBytes = 0;
-  const end = await node.keys(db, range, ({ bytes, start: from, end: to }, type) => {
-    if ((asked.type ?? type) !== type || !isWanted(asked, bytes, from, to)) return false;
-    keys.push(bytes.slice(from, to));
-    foundBytes += to - from;
+  return ({ bytes, start, end }, type) => {
+    if ((asked.type ?? type) !== type || !isWanted(asked, bytes, start, end)) return false;
+    keys.push(bytes.slice(start, end));
+    foundBytes += end - start;
     return foundBytes >= MAX_BYTES;
-  });
-  if (end === undefined) return page(0, keys);
-  const { scanCursors } = server;
-  const cursor = 'place' in end ? scanCursors.atPlace(db, end.place) : scanCursors.atPosition(end.nextPosition);
-  return page(cursor, keys);
+  };
+}
+
+function cursorAfter({ scanCursors }: Call['server'], db: number, end: KeyWalkEnd): number {
+  if (end === undefined) return 0;
+  return 'place' in end ? scanCursors.atPlace(db, end.place) : scanCursors.atPosition(end.nextPosition);
 }
 
 /** Parses the arguments. A string result is an error reply. */
@@ -101,7 +125,7 @@ function parse(call: Call): Asked | string {
     count: DEFAULT_COUNT,
     glob: undefined,
     type: undefined,
-    isVisible: call.session.visibleKeys(call.db),
+    isVisible: visibleKeys(call),
   };
   for (let at = 2; at < args.count; at += 2) {
     if (at + 1 >= args.count) return SYNTAX_ERROR;

@@ -6,7 +6,7 @@
  *     take         like `command`: an attempt of a blocking command, before or after its client has waited
  *     transaction  version u8 | kind u8 | count of watched keys | each: database, timestamp, 1 if it had a value,
  *                  length, bytes | count of commands | each: the fields of `command` from `database` onwards
- *     with scripts  version u8 (3 or 5) | kind u8 | the context of `script-context.ts` | the rest of one of the above
+ *     with scripts  version u8 (3, 5, 6) | kind u8 | the context of `script-context.ts` | the rest of one of the above
  *     result       RESP reply | the time that the command took in µs, u32, for the statistics of the receiving node
  *
  * If the command published messages, the top bit of that time is set, and these fields come before the time:
@@ -18,7 +18,7 @@ import { ByteRange } from '@torc/base/byte-range';
 import { ByteReader, VARINT_BYTES } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { copyBytes } from '@torc/base/bytes';
-import { REDIS_8_COMMANDS } from '@torc/base/ports/transport';
+import { REDIS_8_COMMANDS, WHOLE_DATABASE } from '@torc/base/ports/transport';
 import { cutBytes } from '@torc/base/slab';
 import { varintBytes, writeVarint } from '@torc/base/varint';
 import { readItems, writeMessage } from '@torc/node/pubsub/codec';
@@ -44,6 +44,14 @@ const SCRIPT_VERSION = 3;
 /** These replace `FEATURE_VERSION` and `SCRIPT_VERSION` in a transaction that release 0.2 must reject as a whole. */
 const REDIS_8_VERSION = 4;
 const REDIS_8_SCRIPT_VERSION = 5;
+
+/**
+ * Like `SCRIPT_VERSION`, with a command that covers a whole database. Earlier releases must reject it, because they
+ * would run that command as a standalone node does, without replication.
+ */
+const WHOLE_DATABASE_VERSION = 6;
+
+const NO_CONTEXT: ScriptContext = { position: 0, isGuess: false, isScriptImplied: false, user: '', programs: [] };
 
 export const COMMAND = 0;
 export const TRANSACTION = 1;
@@ -101,6 +109,13 @@ export function scriptBody(args: CommandArgs, db: number, protocol: 2 | 3, conte
   return writer.written;
 }
 
+/** Like `commandBody`, for a command that covers a whole unsharded database and needs no check of permissions. */
+export function wholeDatabaseBody(args: CommandArgs, db: number): Uint8Array {
+  const body = scriptBody(args, db, 2, NO_CONTEXT);
+  body[0] = WHOLE_DATABASE_VERSION;
+  return body;
+}
+
 /** A command of a transaction, with its database. */
 export interface PlacedArgs {
   readonly args: CommandArgs;
@@ -142,6 +157,7 @@ export function transactionBody(
 }
 
 function transactionVersion(commands: readonly PlacedArgs[], hasScripts: boolean): number {
+  if (commands.some(({ feature }) => feature === WHOLE_DATABASE)) return WHOLE_DATABASE_VERSION;
   if (commands.some(({ feature }) => feature === REDIS_8_COMMANDS)) {
     return hasScripts ? REDIS_8_SCRIPT_VERSION : REDIS_8_VERSION;
   }
@@ -190,11 +206,11 @@ export class BodyReader extends ByteReader {
   constructor(bytes: Uint8Array) {
     super('a forwarded command', bytes);
     const version = bytes.length < HEAD_BYTES ? 0 : this.u8();
-    if (version < VERSION || version > REDIS_8_SCRIPT_VERSION) throw this.error('unknown format version');
+    if (version < VERSION || version > WHOLE_DATABASE_VERSION) throw this.error('unknown format version');
     const head = this.u8();
     this.protocol = head >= RESP3 ? 3 : 2;
     this.kind = head & ~RESP3;
-    const hasScripts = version === SCRIPT_VERSION || version === REDIS_8_SCRIPT_VERSION;
+    const hasScripts = version === SCRIPT_VERSION || version >= REDIS_8_SCRIPT_VERSION;
     this.context = hasScripts ? readContext(this, bytes) : undefined;
   }
 

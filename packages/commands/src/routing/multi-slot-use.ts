@@ -6,13 +6,13 @@
 import { latin1Bytes, printableText } from '@torc/base/bytes';
 import { positionOf, slotOf } from '@torc/base/position';
 import type { UseKind } from '@torc/node/databases/use-record';
-import { isUnsharded } from '@torc/node/request';
 import type { CommandArgs } from '../args.ts';
 import { isBlocking, timeoutOf } from '../blocking/interest.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { FIRST_SCRIPT_KEY, hasSeveralKeys, keyArguments, MAX_LEADING_KEYS, onlyKeyArgument } from '../table/keys.ts';
 import type { Transaction } from '../transaction.ts';
+import { isUnshardedDatabase } from './shared-arc.ts';
 
 /** An example shows this much of each key. */
 const SHOWN_KEY_BYTES = 40;
@@ -21,13 +21,6 @@ interface RunningScript {
   readonly program: { readonly sha: string };
   readonly functionName?: string | undefined;
   readonly keyCount: number;
-}
-
-/** Whether one leader runs all commands of the database. */
-export function isUnshardedDatabase({ ringHost }: Call, db: number): boolean {
-  if (ringHost === undefined) return true;
-  const partition = ringHost.leaders.partitionAt(db, 0);
-  return partition !== undefined && isUnsharded(partition);
 }
 
 /** Call before a command runs. The commands of a script are examined by `ScriptUse` instead. */
@@ -48,6 +41,15 @@ export function noteMultiSlotUse(call: Call, command: Command): void {
 /** Records a pattern of SORT that may name keys of other slots. */
 export function noteSortPattern({ db, node }: Call, pattern: string): void {
   if (node.uses.wants(db, 'fails')) node.uses.note(db, 'fails', `SORT with pattern ${quoted(latin1Bytes(pattern))}`);
+}
+
+/** Records a command on all keys that is part of a transaction or script. */
+export function noteWholeDatabaseUse(call: Call): void {
+  const { db, node, session } = call;
+  const name = call.text(0).toUpperCase();
+  // A sharded database runs a queued DBSIZE after the rest of its transaction.
+  const kind = name === 'DBSIZE' && !session.isScript ? 'loses-atomicity' : 'fails';
+  node.uses.note(db, kind, `${name} in a ${session.isScript ? 'script' : 'transaction'}`);
 }
 
 /** Examines the commands of one script, whose keys must all be in one slot even if it has not declared them. */

@@ -1,4 +1,5 @@
 /** Decides whether a command is forwarded, and whether all of its keys have the same leader. */
+import { WHOLE_DATABASE } from '@torc/base/ports/transport';
 import { slotOf } from '@torc/base/position';
 import { isUnsharded, type LeaderApi } from '@torc/node/request';
 import type { Call } from '../call.ts';
@@ -26,6 +27,18 @@ export function unroutable(leaders: LeaderApi, db: number): string {
   return leaders.partitionAt(db, 0) === undefined
     ? `ERR there is no database ${db}`
     : `UNAVAILABLE the layout of database ${db} is changing: try again, and run torc db if this persists`;
+}
+
+/** Whether one node runs all commands of the database. */
+export function isUnshardedDatabase({ ringHost }: Call, db: number): boolean {
+  if (ringHost === undefined) return true;
+  const partition = ringHost.leaders.partitionAt(db, 0);
+  return partition !== undefined && isUnsharded(partition);
+}
+
+/** Like `isUnshardedDatabase`, but false while a member cannot run the commands that cover a whole database. */
+export function hasOneLeader(call: Call, db: number): boolean {
+  return isUnshardedDatabase(call, db) && call.ringHost?.ring.memberWithout(WHOLE_DATABASE) === undefined;
 }
 
 /** Whether this call must run on the leaders of its keys. */

@@ -52,11 +52,13 @@ export function forwardScript(call: Call, { leaders, ring }: RingAccess, { comma
 
 /**
  * Returns the context for the scripts in a transaction, or `undefined` if it has none. It includes all sources, because
- * a transaction cannot be sent again after its first commands have run.
+ * a transaction cannot be sent again after its first commands have run. A command that covers a whole database needs
+ * the context too, for the caller's permissions.
  */
 export function transactionContext(queue: readonly QueuedCall[], position: number): ScriptContext | undefined {
   const scripts = queue.filter(({ command }) => command.script !== undefined);
-  if (scripts[0] === undefined) return undefined;
+  const first = scripts[0] ?? queue.find(({ command }) => command.coversDatabase === true);
+  if (first === undefined) return undefined;
   const programs = new Map<string, NamedProgram>();
   const shas = new Set<string>();
   for (const { call, command } of scripts) {
@@ -70,7 +72,7 @@ export function transactionContext(queue: readonly QueuedCall[], position: numbe
     position,
     isGuess: false,
     isScriptImplied: false,
-    user: userOf(scripts[0].call),
+    user: userOf(first.call),
     programs: [...programs.values()],
   };
 }

@@ -15,9 +15,10 @@ import { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { arityFits, subcommandOf } from '../dispatch.ts';
 import { CommandAborted, failureText, isNodeRefusal, needsUpgrade } from '../errors.ts';
-import { blockingCommand } from '../held-keys.ts';
+import { blockingCommand, blockingFlush } from '../held-keys.ts';
 import { KEY_IS_HELD } from '../restart.ts';
 import { ScriptUse } from '../routing/multi-slot-use.ts';
+import { isUnshardedDatabase } from '../routing/shared-arc.ts';
 import { Session } from '../session.ts';
 import type { ResolvedScript } from './invocation.ts';
 import type { CommandRequest } from './lua/bridge.ts';
@@ -40,7 +41,7 @@ export function overLimit(problem: string): CommandAborted {
 
 /** Whether a command is synchronous, and changes nothing but keys. A transaction of such commands can be repeated. */
 export function isRepeatable(call: Call, command: Command): boolean {
-  if (command.script !== undefined || command.blocking !== undefined) return true;
+  if (command.script !== undefined || command.blocking !== undefined || command.coversDatabase === true) return true;
   // A long run has its own session, of which only the selected database is kept.
   if (command.needsConnection === true && command.selects === undefined) return false;
   return command.runsInScripts && !needsAllKeys(call, command, true);
@@ -139,6 +140,7 @@ export class ScriptCommands {
     if (denial !== undefined) return `The user executing the script ${DENIALS[denial.reason]}`;
     const hasEffects = command.writes || command.publishes === true;
     if (hasEffects && this.#isReadOnly) return 'Write commands are not allowed from read-only scripts.';
+    if (command.coversDatabase === true && isUnshardedDatabase(call, call.db)) return undefined;
     if (needsAllKeys(call, command, command.readsEngine === true && call.keyspace.pendingBytes > 0)) {
       return `a script cannot run '${command.name}' here, because that command covers all keys or all nodes: run it in the client`;
     }
@@ -153,7 +155,7 @@ export class ScriptCommands {
     this.#scope?.require(call, command);
     this.#use?.add(call, command);
     const mayWait = call.node.holds.any && this.#outer.transactionScripts?.isRepeatable !== false;
-    if (mayWait && blockingCommand(call, command) !== undefined) throw KEY_IS_HELD;
+    if (mayWait && (blockingFlush(call) ?? blockingCommand(call, command)) !== undefined) throw KEY_IS_HELD;
   }
 }
 

@@ -12,8 +12,8 @@ import { argSpan, openAnyCollection } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
 import { openedHash } from '../hashes/hash-access.ts';
 import { countLookup } from '../key-access.ts';
-import { isUnshardedDatabase, noteSortPattern } from '../routing/multi-slot-use.ts';
-import { orUnshard } from '../routing/shared-arc.ts';
+import { noteSortPattern } from '../routing/multi-slot-use.ts';
+import { isUnshardedDatabase, orUnshard } from '../routing/shared-arc.ts';
 
 const OTHER_SLOT =
   'CROSSSLOT a BY or GET pattern may name keys of other slots: put the hash tag of the sorted key before its *';

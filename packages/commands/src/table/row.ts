@@ -170,6 +170,7 @@ function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]
     script: row.script,
     selects: row.selects,
     readsEngine: row.readsEngine,
+    coversDatabase: row.coversDatabase,
     opensCollections,
     needsRoom: flags.includes('denyoom'),
     channels: row.channels,

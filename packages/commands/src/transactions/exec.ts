@@ -82,7 +82,9 @@ const exec: Row = {
     if (transaction.queue.some(({ command }) => command.writes)) keyspace.prepare();
     node.withLoaded(() => {
       if (transaction.watched.some((watched) => hasChanged(call, watched))) reply.nullArray();
-      else runAtomically(call, transaction);
+      else if (transaction.queue.some(({ command }) => command.coversDatabase === true)) {
+        node.withFrozenClock(() => runAtomically(call, transaction));
+      } else runAtomically(call, transaction);
     });
   },
 };

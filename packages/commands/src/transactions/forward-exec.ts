@@ -11,6 +11,7 @@
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { groupBy } from '@torc/base/group-by';
+import { WHOLE_DATABASE } from '@torc/base/ports/transport';
 import type { RequestOutcome } from '@torc/node/request';
 import { runAside } from '@torc/storage/run-aside';
 import type { Call } from '../call.ts';
@@ -22,7 +23,7 @@ import { answerError, holding, publishing, type Render, thrown } from '../render
 import type { RingAccess } from '../ring-access.ts';
 import { type PlacedArgs, transactionBody } from '../routing/body.ts';
 import { callerOf } from '../routing/forward.ts';
-import { SharedArc, CROSS_SLOT, isForwarded, orUnshard } from '../routing/shared-arc.ts';
+import { SharedArc, CROSS_SLOT, hasOneLeader, isForwarded, orUnshard } from '../routing/shared-arc.ts';
 import { errorReply, outcomeMessages, outcomeReply } from '../routing/outcome-reply.ts';
 import { elementsOf, isArray, isError, lineOf } from '../routing/reply-parts.ts';
 import { sendAll } from '../routing/send.ts';
@@ -75,9 +76,7 @@ class ForwardedExec {
     this.#ringHost = ringHost;
     this.#settle = settle;
     this.#watched = call.session.transaction?.watched ?? [];
-    this.#queue = queuedCalls(call).map((one) =>
-      isForwarded(one.call, one.command) ? { ...one, parts: [], indexes: [] } : one,
-    );
+    this.#queue = queuedCalls(call).map((one) => (runsAtLeader(one) ? { ...one, parts: [], indexes: [] } : one));
     this.#steps = this.#queue.filter((one) => 'parts' in one);
     call.session.transaction = undefined;
     if (call.node.probe.planted('message-leaves-before-commit')) this.#publishEarly();
@@ -191,15 +190,20 @@ class ForwardedExec {
   }
 }
 
+function runsAtLeader({ call, command }: QueuedCall): boolean {
+  return command.coversDatabase === true ? hasOneLeader(call, call.db) : isForwarded(call, command);
+}
+
 /** Groups the commands by hash range, keeping the order of the queue. */
 function groupsOf(steps: readonly Step[]): Map<number, PlacedArgs[]> {
   const groups = new Map<number, PlacedArgs[]>();
   for (const { call, command, parts, indexes } of steps) {
+    const feature = command.coversDatabase === true ? WHOLE_DATABASE : command.needsFeature?.(call.args);
     for (const { arc, picks } of parts) {
       const group = groups.get(arc) ?? [];
       groups.set(arc, group);
       indexes.push(group.length);
-      group.push({ args: call.args, db: call.db, picks, feature: command.needsFeature?.(call.args) });
+      group.push({ args: call.args, db: call.db, picks, feature });
     }
   }
   return groups;

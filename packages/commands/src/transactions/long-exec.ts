@@ -13,8 +13,9 @@ import { hasChanged } from './watch.ts';
 export function transactionWork(outer: Call): LongWork {
   const transaction = outer.session.transaction ?? new Transaction<Command>();
   const hasScripts = transaction.queue.some(({ command }) => command.script !== undefined);
+  const coversDatabase = transaction.queue.some(({ command }) => command.coversDatabase === true);
   return {
-    scope: hasScripts ? holdScopeOf(outer) : undefined,
+    scope: hasScripts || coversDatabase ? holdScopeOf(outer) : undefined,
     isReadOnly: !hasScripts && !transaction.queue.some(({ command }) => command.writes),
     run: (run) => runQueue(run, transaction),
     onApplied({ session }, db) {

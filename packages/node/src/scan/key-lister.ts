@@ -16,6 +16,7 @@ import type { LeaderRing } from '../replication/leader-ring.ts';
 import { CallbackRequest } from '../request.ts';
 import type { Router } from '../routing/router.ts';
 import type { Needs } from '../shared-parts.ts';
+import type { KeyHolds } from '../store/key-holds.ts';
 import { positionRange } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 import { refused, type Answer, type Ask } from '../peers/peer-request.ts';
@@ -41,6 +42,7 @@ export type KeysAsk = Extract<Ask, { kind: 'list-keys' | 'list-typed-keys' }>;
 /** The members of `TorcNode` that are needed to list its keys. */
 interface ScannedNode {
   readonly engine: Engine;
+  readonly holds: Pick<KeyHolds, 'barrierOf'>;
   isLive(walk: RecordWalk): boolean;
   wallMs(): number;
   whileOpen<T>(work: Promise<T>): Promise<T>;
@@ -54,7 +56,8 @@ export interface ScanParts extends Needs<'clock' | 'ring'> {
 }
 
 export async function listKeys(parts: ScanParts, ask: KeysAsk, deadlineMs: number): Promise<Answer> {
-  const { leaders, ring, router } = parts;
+  const { leaders, node, ring, router } = parts;
+  for (let flush; (flush = node.holds.barrierOf(ask.bucket)) !== undefined; ) await flush.waited;
   const partitions = partitionsOf(parts, ask);
   const isHere = (partition: number): boolean =>
     ask.fromCopy ? leaders.hasCopy(partition) : router.routes.to(partition) === ring.actor;
@@ -62,7 +65,7 @@ export async function listKeys(parts: ScanParts, ask: KeysAsk, deadlineMs: numbe
   const terms = (): string => JSON.stringify(partitions.map((partition) => leaders.leadership?.termOf(partition)));
   const before = terms();
   try {
-    const answer = await parts.node.whileOpen(walkPage(parts, ask, deadlineMs));
+    const answer = await node.whileOpen(walkPage(parts, ask, deadlineMs));
     if (ask.fromCopy || answer.kind !== 'listed-keys') return answer;
     const last = leaders.partitions.at(ask.bucket, Math.floor(((answer.next || END) - 1) / PLACES)) ?? Infinity;
     const walked = partitions.filter((partition) => partition <= last);

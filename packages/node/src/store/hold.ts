@@ -2,6 +2,7 @@
  * A hold on keys, for a command, transaction or script that runs over many event-loop turns on a private write set.
  *
  * - A hold with a scope is exclusive. It covers all keys that its script may use, and all commands for them wait.
+ * - A barrier is an exclusive hold that only makes commands wait, for a flush. No write ends it, and it has no limit.
  * - Any other hold covers the keys that its commands have accessed. Writes to these keys wait, and reads do not.
  *
  * 1. A hold's changes to keys are applied in one turn, or never. Pages of a new collection may be stored earlier,
@@ -39,6 +40,7 @@ export interface HoldPlace {
   readonly scope?: HoldScope | undefined;
   /** Whether none of its commands writes. */
   readonly isReadOnly?: boolean;
+  readonly isBarrier?: boolean;
 }
 
 export interface HoldParts {
@@ -61,6 +63,7 @@ export class Hold {
   readonly partition: number | undefined;
   readonly scope: HoldScope | undefined;
   readonly isReadOnly: boolean;
+  readonly isBarrier: boolean;
   /** The time by which the hold's commands decide expiry. */
   readonly wallMs: number;
   /** Reads the node's records, and buffers writes until `apply`. Use it only inside `run`. */
@@ -82,11 +85,12 @@ export class Hold {
   #built: readonly NewCollection[] = [];
   #wake: () => void = () => {};
 
-  constructor(parts: HoldParts, { partition, scope, isReadOnly = false }: HoldPlace) {
+  constructor(parts: HoldParts, { partition, scope, isReadOnly = false, isBarrier = false }: HoldPlace) {
     this.#parts = parts;
     this.partition = partition;
     this.scope = scope;
     this.isReadOnly = isReadOnly;
+    this.isBarrier = isBarrier;
     this.#writes = new HeldWrites(parts.recordStore);
     this.keyspace = new Keyspace(this.#writes);
     this.wallMs = parts.expiryClock.wallMs();
@@ -106,6 +110,7 @@ export class Hold {
 
   /** Rarely, this is also true for another key with the same hash values. */
   covers(key: EngineKey): boolean {
+    if (this.isBarrier) return false;
     return this.isExclusive ? this.coversPosition(key.bucket, key.position) : this.#writes.hasAccessed(key);
   }
 

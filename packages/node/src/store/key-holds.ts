@@ -66,7 +66,8 @@ export class KeyHolds {
       hold.markBusy();
       queue.schedule();
     };
-    const busyTimer = place.scope === undefined ? undefined : this.#parts.clock.setTimer(this.busyMs, onBusy);
+    const mayBecomeBusy = place.scope !== undefined && place.isBarrier !== true;
+    const busyTimer = mayBecomeBusy ? this.#parts.clock.setTimer(this.busyMs, onBusy) : undefined;
     const onClosed = (): void => {
       busyTimer?.cancel();
       this.#isWaking = true;
@@ -78,6 +79,15 @@ export class KeyHolds {
     this.#setAll([...this.all, hold]);
     if (this.#isStopped) hold.close('stopped');
     return hold;
+  }
+
+  /** Makes all commands for these databases wait until the hold is closed. */
+  openBarrier(partition: number | undefined, databases: readonly number[]): Hold {
+    return this.open({ partition, scope: { covers: (db) => databases.includes(db) }, isBarrier: true });
+  }
+
+  barrierOf(db: number): Hold | undefined {
+    return this.all.find((hold) => hold.isBarrier && hold.coversPosition(db, 0));
   }
 
   /** Returns the holds that a write to this key would end. */
@@ -106,7 +116,7 @@ export class KeyHolds {
 
   /** Ends the holds of scripts, and returns whether there were any. */
   killScripts(): boolean {
-    const holds = this.all.filter(({ isExclusive }) => isExclusive);
+    const holds = this.all.filter(({ isBarrier, isExclusive }) => isExclusive && !isBarrier);
     for (const hold of holds) hold.close('killed');
     return holds.length > 0;
   }
@@ -118,7 +128,8 @@ export class KeyHolds {
   }
 
   #vacancies(isExclusive: boolean): number {
-    return Math.max(0, MAX_HOLDS - this.all.filter((hold) => hold.isExclusive === isExclusive).length);
+    const open = this.all.filter((hold) => hold.isExclusive === isExclusive && !hold.isBarrier);
+    return Math.max(0, MAX_HOLDS - open.length);
   }
 
   #setAll(all: readonly Hold[]): void {

@@ -22,7 +22,7 @@ const PAUSE_EVERY = 512;
  * Maximum number of records that a scan reads beyond its page limit, so that keys with the same ring position stay on
  * one page.
  */
-const EXTRA_RECORDS = 64;
+export const EXTRA_RECORDS = 64;
 
 export interface KeyWalkOptions {
   /** The range of positions to read, inclusive. */

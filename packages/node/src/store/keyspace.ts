@@ -14,6 +14,7 @@ import type { Collection } from '@torc/collections/collection';
 import type { Shape } from '@torc/collections/shape';
 import { EngineKey } from '@torc/storage/key';
 import { FETCH_KEYS } from '@torc/storage/memtable/memtable';
+import type { KeyChanges } from './key-changes.ts';
 import type { RecordStore } from './record-store.ts';
 import { NextVersion, ReadView } from './views.ts';
 
@@ -49,6 +50,7 @@ export interface Records
 /** A view of the node's records that buffers writes. The writes can be rolled back until `apply` stores them. */
 export interface PendingRecords extends Records {
   readonly size: number;
+  readonly keyChanges?: KeyChanges;
   newCollection?(key: EngineKey, shape: Shape): Collection;
   truncate(size: number): void;
   apply(): void;
@@ -230,6 +232,11 @@ export class Keyspace {
 
   get isAtomic(): boolean {
     return this.#writeSet !== undefined;
+  }
+
+  /** How the buffered writes change the set of keys. Undefined outside `atomically`. */
+  get keyChanges(): KeyChanges | undefined {
+    return this.#writeSet?.keyChanges;
   }
 
   /** The size of the transaction's buffered writes, including those that later ones have replaced. */

@@ -29,6 +29,7 @@ import { CollectionStore, type OpenedHead, type PageEditor, type PageReader } fr
 import { isHead } from './collections/garbage-queue.ts';
 import { PendingPages } from './collections/pending-pages.ts';
 import type { ExpiryCause } from './expiry-watch.ts';
+import { KeyChanges } from './key-changes.ts';
 import type { RecordStore } from './record-store.ts';
 import { NextVersion, type ReadView, type ValueCopier } from './views.ts';
 
@@ -110,6 +111,7 @@ export class WriteSet implements PageReader, PageEditor {
   protected readonly copiesPages: boolean = false;
   readonly #journal: Journal;
   #pages: PendingPages | undefined;
+  #keyChanges: KeyChanges | undefined;
   #editsOldHead = false;
   readonly #store: RecordStore;
   readonly #writes: PendingWrite[] = [];
@@ -148,6 +150,14 @@ export class WriteSet implements PageReader, PageEditor {
 
   get logBytes(): number {
     return (this.#writes.at(-1)?.logBytes ?? 0) + (this.#pages?.logBytes ?? 0) + this.#journal.grownBytes;
+  }
+
+  get keyChanges(): KeyChanges {
+    return (this.#keyChanges ??= new KeyChanges({
+      all: this.#writes,
+      keyAt: (index) => this.#keyOf(this.#writes[index] as PendingWrite),
+      has: (key) => this.#find(key) !== undefined,
+    }));
   }
 
   get lastStamp(): number {
@@ -354,6 +364,7 @@ export class WriteSet implements PageReader, PageEditor {
     if (size === 0 && this.#store.writeSetBug === 'dropped-write-set-leaves-write') this.apply();
     const writes = this.#writes;
     const kept = writes.findLastIndex(({ savepoint }) => savepoint < size) + 1;
+    this.#keyChanges?.truncate(kept);
     for (const { collision, hash, previous } of writes.splice(kept).reverse()) {
       if (previous !== undefined) previous.isReplaced = false;
       if (collision === undefined) this.#latest?.delete(hash);
@@ -401,6 +412,7 @@ export class WriteSet implements PageReader, PageEditor {
       }
     });
     this.#writes.length = 0;
+    this.#keyChanges = undefined;
     this.#latest = undefined;
     this.#pages = undefined;
     this.#journal.clear();

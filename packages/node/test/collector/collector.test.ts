@@ -85,7 +85,7 @@ const REPLACEMENTS: Record<string, (world: World) => unknown> = {
   'a string with a causal context': (world) =>
     world.write('key', 'value', { context: world.record('key')?.vector ?? [] }),
   'an expiry': (world) => world.setExpiry('key', world.node.wallMs() + 10),
-  'a flush': (world) => world.scheduler.settle(world.node.deleteRange(0)),
+  'a flush': (world) => world.scheduler.settle(world.node.flushDatabases([0], undefined)),
   'a small collection': (world) =>
     world.node.keyspace.atomically(() => {
       world.remove('key');

@@ -142,7 +142,7 @@ test('a flush of the database deletes expired keys that the sweep has not reache
   const world = await opened();
   await fill(world, 100, (n) => (n < 60 ? 20 : 0));
   await world.pass(20);
-  assert.equal(await world.scheduler.settle(world.node.deleteRange(0)), 40);
+  assert.ok(await world.scheduler.settle(world.node.flushDatabases([0], undefined)));
   assert.equal(world.valueCount, 0);
 });
 
@@ -152,7 +152,7 @@ test('a flush of a database with siblings deletes a value behind an expired one'
   world.write('a', 'newer', { context: [], expiresAtMs: world.node.wallMs() + 10 });
   await world.pass(20);
   assert.equal(world.value('a'), 'older');
-  await world.scheduler.settle(world.node.deleteRange(0));
+  await world.scheduler.settle(world.node.flushDatabases([0], undefined));
   assert.equal(world.value('a'), undefined);
 });
 

@@ -21,8 +21,9 @@ async function filled(): Promise<{ world: NodeWorld; node: TorcNode }> {
 
 test('a bucket is deleted like keys are: counted and durable', async () => {
   const { world, node } = await filled();
-  assert.equal(await world.scheduler.settle(node.deleteRange(1)), 0, 'another bucket');
-  assert.equal(await world.scheduler.settle(node.deleteRange(0)), 120);
+  assert.ok(await world.scheduler.settle(node.flushDatabases([1], undefined)));
+  assert.equal(node.figures().keysByDb.get(0), 120, 'another bucket');
+  assert.ok(await world.scheduler.settle(node.flushDatabases([0], undefined)));
   await world.turn();
   const again = await world.restart('dropped');
   await world.scheduler.settle(scanValues(again, 0, undefined, 1, () => assert.fail('a key is left')));

@@ -197,7 +197,7 @@ export class RespServer implements NodeListener, ConnectionHost {
       monitors: new Monitors({ clock, command: MONITOR, outputOf: ({ id }) => this.#monitorOutput(id) }),
       saves: savesOf(node, options),
       backups: { snapshots: new OpenSnapshots(node, clock), builds: new PageBuilds(node, clock) },
-      scanCursors: new ScanCursors(node.identity.boot),
+      scanCursors: new ScanCursors(node.identity.boot, node.identity.actor),
       random: () => options.random(),
       shutdown: () => options.shutdown(),
       refusedBatches: 0,

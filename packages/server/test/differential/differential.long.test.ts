@@ -26,6 +26,7 @@ import { SERVER } from './scripts/server.ts';
 import { TABLE } from './scripts/table.ts';
 import { TOOLS } from './scripts/tools.ts';
 import { TRANSACTIONS } from './scripts/transactions.ts';
+import { WHOLE_DATABASE } from './scripts/whole-database.ts';
 import { USERS } from './scripts/users.ts';
 import { runStream, STREAMED } from './stream.ts';
 
@@ -57,6 +58,7 @@ const SCRIPTS = [
   CONNECTION,
   CLIENTS,
   TRANSACTIONS,
+  WHOLE_DATABASE,
   SCANS,
   COMPLAINTS,
   CHANGES,

@@ -274,7 +274,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     'sliding window': Ratelimit.slidingWindow(3, '36500 d'),
     'token bucket': Ratelimit.tokenBucket(3, '36500 d', 3),
   })) {
-    test(`@upstash/ratelimit's ${name} counts across nodes`, async () => {
+    test(`@upstash/ratelimit's ${name} counts across nodes, and is reset`, async () => {
       const onNode = (node: number): Ratelimit => {
         const redis = new Redis({ url: `${urlOf(node)}/db/1`, token: 'any' });
         return new Ratelimit({ redis, limiter, prefix: name, ephemeralCache: false, timeout: 0 });
@@ -283,6 +283,8 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
       for (const node of [1, 2, 3, 4]) allowed.push((await onNode(node).limit('visitor')).success);
       assert.deepEqual(allowed, [true, true, true, false]);
       assert.equal((await onNode(1).getRemaining('visitor')).remaining, 0);
+      await onNode(2).resetUsedTokens('visitor');
+      assert.equal((await onNode(3).getRemaining('visitor')).remaining, 3);
     });
   }
 

@@ -21,7 +21,7 @@ test('a command that fails at its second key writes nothing, alone and within EX
   assert.equal(replies.at(-1), 'kept!');
 });
 
-test('commands within EXEC see its earlier writes, also those that read the engine', async () => {
+test('commands within EXEC see its earlier writes, also DBSIZE', async () => {
   const world = await RespWorld.open({});
   const replies = await ask(world, 'MULTI', 'MSET a 1 b 2', 'INCR a', 'DEL b', 'DBSIZE', 'RENAME a c', 'GET c', 'EXEC');
   assert.deepEqual(replies.at(-1)?.match(/\w+/g), ['OK', '2', '1', '1', 'OK', '2']);

@@ -83,7 +83,7 @@ function differences(): string {
       'a standalone node replies as a one-node cluster, except to `CLUSTER INFO`; Redis without cluster support rejects `CLUSTER`, `READONLY` and `READWRITE`',
     ],
     [
-      '`SCAN KEYS RANDOMKEY FLUSHDB FLUSHALL SAVE`, `DEBUG SLEEP` inside `MULTI`',
+      '`FLUSHALL SAVE`, `DEBUG SLEEP` inside `MULTI`; in a sharded database also `SCAN KEYS RANDOMKEY FLUSHDB`',
       '`ERR Command not allowed inside a transaction`: these commands do not run atomically',
     ],
     ['`DEBUG`', 'only with `--enable-debug-command`, and only `SLEEP` and `ERROR`'],

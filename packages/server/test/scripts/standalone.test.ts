@@ -132,8 +132,8 @@ test('a killed script ends its whole transaction', async () => {
 
 test('a long script fails in a transaction that cannot be repeated', async () => {
   const world = await RespWorld.open();
-  const replies = await ask(world, 'MULTI', 'INCR n', 'DBSIZE', ENDLESS, 'EXEC', 'MGET n k');
-  assert.match(replies.at(-2) ?? '', /1\W+1\W+.*cannot be repeated/);
+  const replies = await ask(world, 'MULTI', 'INCR n', 'CLIENT ID', ENDLESS, 'EXEC', 'MGET n k');
+  assert.match(replies.at(-2) ?? '', /1\W+\d+\W+.*cannot be repeated/);
   assert.match(replies.at(-1) ?? '', /^\W*1\W/);
   assert.doesNotMatch(replies.at(-1) ?? '', /left/);
 });
@@ -144,7 +144,7 @@ test('a long script runs again if one of its keys is written meanwhile', async (
   const caller = new PlainClient(world);
   caller.send(evalOf("local v = redis.call('GET', 'k') for i = 1, 50 do redis.call('PING') end return v or 'deleted'"));
   await world.scheduler.runFor(20);
-  assert.equal(await world.scheduler.settle(world.node.deleteRange(0)), 1);
+  assert.ok(await world.scheduler.settle(world.node.flushDatabases([0], undefined)));
   await world.scheduler.runFor(5000);
   assert.deepEqual(caller.replies, ['deleted']);
 });

@@ -9,8 +9,10 @@ import { ask, SHARDED, twoLayouts, UNSHARDED, type Words } from './two-layouts.t
 
 const setting = (...keys: string[]): string => keys.map((key) => `redis.call('SET', '${key}', 1)`).join(' ');
 
+const REJECTION = /CROSSSLOT .* torc db unshard 0|not allowed inside a transaction|a script cannot run/;
+
 const CASES: readonly (readonly [DatabaseUse['verdict'], ...Words[]])[] = [
-  ['safe', 'SET a 1', 'GET b', 'DEL a', 'MGET {a}1 {a}2', 'SINTER {a}1 {a}2', 'KEYS *', 'DBSIZE'],
+  ['safe', 'SET a 1', 'GET b', 'DEL a', 'MGET {a}1 {a}2', 'SINTER {a}1 {a}2', 'KEYS *', 'DBSIZE', 'FLUSHDB'],
   ['safe', 'WATCH {a}1', 'MULTI', 'INCR {a}1', 'INCR {a}2', 'PING', 'EXEC'],
   ['safe', 'WATCH a b', 'UNWATCH', 'MULTI', 'RENAME a b', 'DISCARD'],
   ['safe', ['EVAL', setting('{a}undeclared'), '1', 'a'], ['EVAL', setting('{b}1', '{b}2'), '0']],
@@ -21,6 +23,11 @@ const CASES: readonly (readonly [DatabaseUse['verdict'], ...Words[]])[] = [
   ['loses-atomicity', 'LCS a b'],
   ['loses-atomicity', 'BLPOP l1 l2 0.01'],
   ['loses-atomicity', 'MULTI', 'SET a 1', 'GET b', 'EXEC'],
+  ['loses-atomicity', 'MULTI', 'SET a 1', 'DBSIZE', 'EXEC'],
+  ['fails', 'MULTI', 'KEYS *', 'EXEC'],
+  ['fails', 'MULTI', 'FLUSHDB', 'EXEC'],
+  ['fails', ['EVAL', "return redis.call('SCAN', 0)", '0']],
+  ['fails', ['EVAL_RO', "return redis.call('DBSIZE')", '0']],
   ['fails', 'RENAME a b'],
   ['fails', 'MSETNX a 1 b 2'],
   ['fails', 'BLMOVE l1 l2 LEFT LEFT 0.01'],
@@ -51,8 +58,12 @@ test('exactly the commands that a sharded database rejects are recorded as faili
     for (const [verdict, ...commands] of CASES) {
       const name = `${member.id}: ${commands.join('; ')}`;
       const sharded = await ask(world, member, SHARDED, ...commands);
-      assert.equal(/CROSSSLOT .* torc db unshard 0/.test(sharded.join()), verdict === 'fails', name);
-      assert.doesNotMatch((await ask(world, member, UNSHARDED, ...commands)).join(), /CROSSSLOT/, name);
+      assert.equal(REJECTION.test(sharded.join()), verdict === 'fails', name);
+      assert.doesNotMatch(
+        (await ask(world, member, UNSHARDED, ...commands)).join(),
+        /CROSSSLOT|ERR (?!no such key)/,
+        name,
+      );
       await agreeOn(world, verdict, name);
       await ask(world, member, UNSHARDED, `TORC.DB CLEARUSES ${UNSHARDED}`);
       assert.deepEqual(verdicts(world), ['safe', 'safe', 'safe'], name);

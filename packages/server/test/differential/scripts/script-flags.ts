@@ -26,7 +26,7 @@ const FORMS: readonly (readonly string[])[] = [
 const REFUSALS = /not allowed from script|not allowed from read-only scripts|with write flag using|cannot run '/;
 
 /** The commands that Torc refuses in every script, because they cover all keys. */
-const ALL_KEYS = 'flushall flushdb keys randomkey scan swapdb cluster|countkeysinslot cluster|getkeysinslot'.split(' ');
+const ALL_KEYS = 'flushall swapdb cluster|countkeysinslot cluster|getkeysinslot'.split(' ');
 
 /** Applies the differences that `docs/using/scripts.md` lists to the verdict of Redis. */
 function expectedVerdict(name: string, ofRedis: string): string {

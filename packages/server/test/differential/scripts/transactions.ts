@@ -78,7 +78,7 @@ export const TRANSACTIONS: Script = {
       await judge.same(...command);
     // Torc refuses to queue commands that may take more than one event-loop turn.
     await judge.same('MULTI');
-    await judge.differs(['SCAN', '0'], '-"ERR Command not allowed inside a transaction"', '+"QUEUED"');
+    await judge.differs(['FLUSHALL'], '-"ERR Command not allowed inside a transaction"', '+"QUEUED"');
     await judge.differs(['EXEC'], /^-"EXECABORT /, /^\*\[/);
   },
 };

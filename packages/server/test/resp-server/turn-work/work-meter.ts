@@ -9,9 +9,9 @@ import { Cursor } from '@torc/collections/tree/cursor';
 import { Call } from '@torc/commands/call';
 import { Pace } from '@torc/commands/slicing/pace';
 import { Keyspace } from '@torc/node/store/keyspace';
-import { RecordWalk } from '@torc/node/store/record-walk';
 import { WriteSet } from '@torc/node/store/write-set';
 import type { SimClock } from '@torc/sim/clock';
+import { EngineKey } from '@torc/storage/key';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 
 const OPERATION_MS = 0.001;
@@ -21,7 +21,8 @@ type Method = (this: unknown, ...args: unknown[]) => unknown;
 const COUNTED: readonly (readonly [prototype: object, methods: readonly string[]])[] = [
   [Cursor.prototype, ['find', 'findUnsorted', 'seekRank', 'next', 'previous']],
   [Keyspace.prototype, ['read', 'openCollection', 'write', 'update', 'remove']],
-  [RecordWalk.prototype, ['nextNow']],
+  // Each record that a walk or a listing of keys passes.
+  [EngineKey.prototype, ['aimAt']],
   [ReplyBuffer.prototype, ['null', 'nullArray', 'integer', 'bulk', 'byteString']],
   [Call.prototype, ['isWord']],
   // The only trace of work that touches no structure, such as the hashing of PFADD.

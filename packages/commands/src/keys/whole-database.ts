@@ -1,0 +1,81 @@
+/**
+ * What KEYS, SCAN, RANDOMKEY, DBSIZE and FLUSHDB share (`docs/internals/databases.md`). Where one node runs all
+ * commands of a database, they may be part of a transaction or script, and then work on its write set.
+ */
+import type { RequestOutcome } from '@torc/node/request';
+import { TransactionKeys } from '@torc/node/store/transaction-keys';
+import { EngineKey } from '@torc/storage/key';
+import type { KeyFilter } from '../acl/rights.ts';
+import { argsFrom } from '../args.ts';
+import type { Call } from '../call.ts';
+import { CommandAborted } from '../errors.ts';
+import type { Render } from '../render.ts';
+import type { RingAccess } from '../ring-access.ts';
+import { wholeDatabaseBody } from '../routing/body.ts';
+import { noteWholeDatabaseUse } from '../routing/multi-slot-use.ts';
+import { sendAll } from '../routing/send.ts';
+import { hasOneLeader, isUnshardedDatabase, unroutable } from '../routing/shared-arc.ts';
+import { runSteps, type Steps } from '../slicing/sliced.ts';
+import type { Row } from '../table/row.ts';
+
+const NO_NAME = new Uint8Array(0);
+
+/** A key that stands for its whole database, so that the command is routed and waits like one with keys. */
+export function placeOf(db: number): EngineKey {
+  return new EngineKey().aim(db, NO_NAME, 0, 0);
+}
+
+/**
+ * Builds the fields of such a command. `steps` runs it inside a transaction or script, and elsewhere too unless the
+ * command has a `begin`, which must resolve to its reply.
+ */
+export function wholeDatabase(
+  steps: (call: Call) => Steps,
+): Pick<Row, 'coversDatabase' | 'isHintable' | 'places' | 'run'> {
+  return {
+    coversDatabase: true,
+    isHintable: false,
+    places: ({ db }) => [placeOf(db)],
+    run(call): void {
+      if (call.result !== undefined) return (call.result as Render)(call.reply);
+      requireWholeDatabase(call);
+      if (call.keyspace.isAtomic || call.session.isScript) noteWholeDatabaseUse(call);
+      runSteps(call, steps(call));
+    },
+  };
+}
+
+/** The keys as the call's transaction or script sees them. The reply will wait until the stored ones are committed. */
+export function transactionKeys(call: Call): TransactionKeys {
+  call.waitForAll();
+  return new TransactionKeys(call.node, call.keyspace, call.db);
+}
+
+/** Like `Session.visibleKeys`, also if the command's user is that of a script or of a forwarded transaction. */
+export function visibleKeys({ db, scriptContext, server, session }: Call): KeyFilter | undefined {
+  if (session.isScript) return session.account?.rights.readable(db);
+  if (scriptContext === undefined) return session.visibleKeys(db);
+  return scriptContext.user === '' ? undefined : server.scripts.callers.decode(scriptContext.user)?.rights.readable(db);
+}
+
+/** Aborts a forwarded command if its database has been sharded since it was sent. */
+export function requireWholeDatabase(call: Call): void {
+  const { db, ringHost } = call;
+  if (ringHost !== undefined && !isUnshardedDatabase(call, db))
+    throw new CommandAborted(unroutable(ringHost.leaders, db));
+}
+
+/** Runs DBSIZE or FLUSHDB at the leader of an unsharded database. Resolves to `undefined` if that is not possible. */
+export function askLeader(
+  call: Call,
+  ringHost: RingAccess,
+  db: number,
+  name: 'DBSIZE' | 'FLUSHDB',
+): Promise<RequestOutcome | undefined> {
+  const arc = ringHost.leaders.arcAt(db, 0);
+  if (arc === undefined || !hasOneLeader(call, db)) return Promise.resolve(undefined);
+  const request = { arc, body: wholeDatabaseBody(argsFrom([name]), db) };
+  return new Promise((resolve) => {
+    sendAll(call, ringHost, [request], { writes: name === 'FLUSHDB' }, ([outcome]) => resolve(outcome));
+  });
+}

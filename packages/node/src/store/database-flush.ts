@@ -1,0 +1,123 @@
+/**
+ * Deletes all keys of some databases, on a standalone node or at the leader of an unsharded database. The keys are
+ * listed from a snapshot, and each gets its own tombstone, in small batches.
+ *
+ * Commands for these databases wait behind a barrier (`hold.ts`) meanwhile, so they see all keys or none. The batches
+ * are separate log entries, so a flush that is interrupted leaves some keys.
+ */
+import { siblingCount, winnerIsTombstone } from '@torc/base/record/single';
+import { EngineKey } from '@torc/storage/key';
+import { RecordView } from '@torc/storage/read/record-view';
+import type { NodeParts } from '../node-parts.ts';
+import { sleep } from '../time/sleep.ts';
+import type { Hold } from './hold.ts';
+import { bucketRange } from './ranges.ts';
+import { RecordWalk } from './record-walk.ts';
+import { NextVersion, ReadView } from './views.ts';
+
+const BATCH = { keys: 256, keyBytes: 1024 * 1024 };
+
+/** Records between yields to the event loop. Loading a batch does not yield if its keys are in memory. */
+const PAUSE_EVERY = 1024;
+
+/** A leader is at most this many batches ahead of its commits, so that its followers can keep up. */
+const MAX_UNCOMMITTED_BATCHES = 16;
+const COMMIT_POLL_MS = 1;
+
+type Parts = Pick<NodeParts, 'clock' | 'engine' | 'expirer' | 'holds' | 'ports' | 'recordStore'>;
+
+export interface FlushHost {
+  /** The partition that this node leads. Undefined on a standalone node. */
+  readonly partition: number | undefined;
+  /** Runs `work` and replicates its writes. Returns false if this node may no longer write to the database. */
+  write(db: number, work: () => void): boolean;
+  /** The number of the last committed batch of the commit log. */
+  agreedBatch(): number;
+}
+
+export class DatabaseFlush {
+  readonly #parts: Parts;
+  readonly #host: FlushHost;
+  readonly #databases: readonly number[];
+  readonly #barrier: Hold;
+  /** The log batch of each recent batch of deletes, oldest first. */
+  readonly #uncommitted: number[] = [];
+
+  /** Commands wait from now on, until `run` has ended. */
+  constructor(parts: Parts, host: FlushHost, databases: readonly number[]) {
+    this.#parts = parts;
+    this.#host = host;
+    this.#databases = databases;
+    this.#barrier = parts.holds.openBarrier(host.partition, databases);
+  }
+
+  /**
+   * Resolves to false if the flush was interrupted. Otherwise the deletes are durable once the current log batch is
+   * committed. Throws a `Refusal` if a write is rejected.
+   */
+  async run(): Promise<boolean> {
+    try {
+      // Let the command that asked for the flush return first, because the batches are not part of its log entry.
+      await Promise.resolve();
+      for (const db of this.#databases) if (!(await this.#flush(db))) return false;
+      return this.#barrier.end === undefined;
+    } finally {
+      this.#barrier.close('released');
+    }
+  }
+
+  async #flush(db: number): Promise<boolean> {
+    const { engine } = this.#parts;
+    const snapshot = engine.snapshots.take();
+    try {
+      const walk = new RecordWalk(engine, snapshot, bucketRange(db));
+      let batch: EngineKey[] = [];
+      let [records, keyBytes] = [0, 0];
+      for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
+        records += 1;
+        if (records % PAUSE_EVERY === 0) await engine.pause();
+        if (this.#barrier.end !== undefined) return false;
+        const { recordBytes, recordStart } = walk;
+        if (winnerIsTombstone(recordBytes, recordStart) && siblingCount(recordBytes, recordStart) === 1) continue;
+        const { bytes, start, end } = walk.key;
+        batch.push(new EngineKey().aim(db, bytes.slice(start, end), 0, end - start));
+        keyBytes += end - start;
+        if (batch.length < BATCH.keys && keyBytes < BATCH.keyBytes) continue;
+        if (!(await this.#delete(db, batch))) return false;
+        [batch, keyBytes] = [[], 0];
+      }
+      return batch.length === 0 || (await this.#delete(db, batch));
+    } finally {
+      snapshot.close();
+    }
+  }
+
+  async #delete(db: number, keys: readonly EngineKey[]): Promise<boolean> {
+    const { engine } = this.#parts;
+    await this.#waitForCommits();
+    await engine.load(keys, new RecordView());
+    if (this.#barrier.end !== undefined) return false;
+    if (!engine.withLoaded(() => this.#host.write(db, () => deleteKeys(this.#parts, keys)))) return false;
+    if (this.#host.partition !== undefined && engine.openBytes > 0) this.#uncommitted.push(engine.openBatch);
+    return true;
+  }
+
+  async #waitForCommits(): Promise<void> {
+    if (this.#uncommitted.length < MAX_UNCOMMITTED_BATCHES) return;
+    const oldest = this.#uncommitted.shift() as number;
+    while (this.#host.agreedBatch() < oldest && this.#barrier.end === undefined) {
+      await sleep(this.#parts.ports.clock, COMMIT_POLL_MS);
+    }
+  }
+}
+
+function deleteKeys({ clock, expirer, recordStore }: Parts, keys: readonly EngineKey[]): void {
+  const view = new ReadView();
+  const next = new NextVersion();
+  recordStore.prepare();
+  for (const key of keys) {
+    if (recordStore.read(key, view)) recordStore.write(key, next.deletion());
+    // Delete an expired value too, because it counts in DBSIZE until it is deleted.
+    else expirer.expire(key, clock.wallMs());
+  }
+}

@@ -1,0 +1,88 @@
+/**
+ * Reads a few of a database's stored keys synchronously, including those that are not durable yet. Nothing stays open
+ * between calls, so a caller may be abandoned at any time.
+ */
+import { compareBytes } from '@torc/base/bytes';
+import { siblingCount, winnerIsLive, winnerIsTombstone, winnerType } from '@torc/base/record/single';
+import type { ValueType } from '@torc/base/record/value-type';
+import { AT_END, AT_ENTRY, type Cursor, type CursorCode, NEEDS_DISK } from '@torc/storage/cursor';
+import type { Engine } from '@torc/storage/engine';
+import { EngineKey } from '@torc/storage/key';
+import { bucketRange } from './ranges.ts';
+
+/** A batch ends after this many bytes of records. */
+const MAX_BATCH_BYTES: number = 256 * 1024;
+
+export interface StoredKey {
+  /** Its bytes are a copy of the whole engine key. */
+  readonly key: EngineKey;
+  /** With `doubtful`, the newest version is expired or deleted, but the record still has a value or has siblings. */
+  readonly state: 'live' | 'doubtful' | 'deleted';
+  readonly type: ValueType;
+}
+
+export class StoredKeys {
+  isAtEnd = false;
+  readonly #engine: Engine;
+  readonly #db: number;
+  /** The engine key at which the next batch starts. */
+  #from: Uint8Array;
+  #skipsFrom: boolean;
+
+  /** Starts at the engine key `from`, or after it if `skipsFrom` is set. */
+  constructor(engine: Engine, db: number, from: Uint8Array, skipsFrom: boolean) {
+    this.#engine = engine;
+    this.#db = db;
+    this.#from = from;
+    this.#skipsFrom = skipsFrom;
+  }
+
+  /** Returns the next keys, and blocks for disk reads. The list is empty while the memtable is being sorted. */
+  next(maxCount: number, wallMs: number): StoredKey[] {
+    const snapshot = this.#engine.snapshots.takeLoose();
+    try {
+      const keys = this.#read(snapshot.cursor(bucketRange(this.#db)), maxCount, wallMs);
+      this.#from = keys.at(-1)?.key.bytes ?? this.#from;
+      this.#skipsFrom ||= keys.length > 0;
+      return keys;
+    } finally {
+      snapshot.close();
+    }
+  }
+
+  #read(cursor: Cursor, maxCount: number, wallMs: number): StoredKey[] {
+    const from = this.#from;
+    const keys: StoredKey[] = [];
+    const next = (): CursorCode => cursor.next();
+    let code = this.#move(cursor, () => cursor.seek(from, 0, from.length));
+    if (code === AT_ENTRY && this.#skipsFrom && isAt(cursor, from)) code = this.#move(cursor, next);
+    for (let bytes = 0; code === AT_ENTRY; code = this.#move(cursor, next)) {
+      keys.push(storedKeyAt(cursor, wallMs));
+      bytes += cursor.keyEnd - cursor.keyStart + cursor.recordEnd - cursor.recordStart;
+      if (keys.length >= maxCount || bytes >= MAX_BATCH_BYTES) break;
+    }
+    this.isAtEnd = code === AT_END;
+    return keys;
+  }
+
+  /** Returns `NEEDS_DISK` only if the cursor has paused. */
+  #move(cursor: Cursor, move: () => CursorCode): CursorCode {
+    for (;;) {
+      const code = move();
+      if (code !== NEEDS_DISK || cursor.wants === undefined) return code;
+      cursor.provide(this.#engine.parts.blocks.loadToHold(cursor.wants));
+    }
+  }
+}
+
+function isAt({ keyBytes, keyStart, keyEnd }: Cursor, key: Uint8Array): boolean {
+  return compareBytes(keyBytes, keyStart, keyEnd, key, 0, key.length) === 0;
+}
+
+function storedKeyAt({ keyBytes, keyStart, keyEnd, recordBytes, recordStart }: Cursor, wallMs: number): StoredKey {
+  const key = new EngineKey();
+  key.aimAt(new Uint8Array(keyBytes.subarray(keyStart, keyEnd)), 0, keyEnd - keyStart);
+  const isDeleted = winnerIsTombstone(recordBytes, recordStart) && siblingCount(recordBytes, recordStart) === 1;
+  const state = isDeleted ? 'deleted' : winnerIsLive(recordBytes, recordStart, wallMs) ? 'live' : 'doubtful';
+  return { key, state, type: winnerType(recordBytes, recordStart) };
+}

@@ -1,0 +1,121 @@
+/**
+ * Counts and lists a database's keys as a transaction or script sees them: the stored keys, changed by its own buffered
+ * writes. The methods are generators, which yield after each small amount of work. Until one has ended, the clock must
+ * stand still and no other command may write to the database.
+ */
+import { compareBytes } from '@torc/base/bytes';
+import type { ValueType } from '@torc/base/record/value-type';
+import type { Engine } from '@torc/storage/engine';
+import { type EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
+import { EXTRA_RECORDS, type KeyVisit, type KeyWalkEnd, type KeyWalkOptions, MAX_DEAD_RECORDS } from './key-walk.ts';
+import type { Keyspace } from './keyspace.ts';
+import { type StoredKey, StoredKeys } from './stored-keys.ts';
+import { ReadView } from './views.ts';
+
+type Steps<Result = void> = Generator<void, Result, void>;
+
+/** The number of records that are read with one seek. */
+const BATCH_RECORDS = 128;
+
+/** The number of keys that are looked up between two yields, and the number that are only compared with a range. */
+const YIELD_EVERY = { lookups: 8, comparisons: 1024 };
+
+export interface ListOptions extends Omit<KeyWalkOptions, 'to'> {
+  /** Called for each expired key that is still stored, and that the transaction has not written. */
+  readonly onExpired?: (key: EngineKey) => void;
+}
+
+export class TransactionKeys {
+  readonly #engine: Engine;
+  readonly #keyspace: Keyspace;
+  readonly #db: number;
+  readonly #wallMs: number;
+  readonly #view = new ReadView();
+
+  constructor(node: { readonly engine: Engine; wallMs(): number }, keyspace: Keyspace, db: number) {
+    this.#engine = node.engine;
+    this.#keyspace = keyspace;
+    this.#db = db;
+    this.#wallMs = node.wallMs();
+  }
+
+  /** Like `Engine.valueCount`, this counts an expired key until it is deleted. */
+  *count(): Steps<number> {
+    yield* this.#examineWrites();
+    return Math.max(0, this.#engine.valueCount(this.#db) + (this.#keyspace.keyChanges?.countOf(this.#db) ?? 0));
+  }
+
+  /**
+   * Visits one page of live keys, like `walkKeys`. The stored keys decide where the page ends. The keys that the
+   * transaction has added within that range come last, and are all visited. `visit` may delete its key.
+   */
+  *list(options: ListOptions, visit: KeyVisit): Steps<KeyWalkEnd> {
+    yield* this.#examineWrites();
+    const end = yield* this.#listStored(options, visit);
+    for (const [at, { key }] of (this.#keyspace.keyChanges?.added ?? []).entries()) {
+      const isInPage = key.bucket === this.#db && isWithin(key, options, end);
+      const type = isInPage ? this.#lookUp(key) : undefined;
+      if (type !== undefined) visit(key, type);
+      if ((at + 1) % (isInPage ? YIELD_EVERY.lookups : YIELD_EVERY.comparisons) === 0) yield;
+    }
+    return end;
+  }
+
+  *#examineWrites(): Steps {
+    const { keyChanges } = this.#keyspace;
+    for (let count = 1; keyChanges?.examineNext(this.#engine, this.#wallMs) === true; count += 1) {
+      if (count % YIELD_EVERY.lookups === 0) yield;
+    }
+  }
+
+  *#listStored({ from, behind, most, onExpired }: ListOptions, visit: KeyVisit): Steps<KeyWalkEnd> {
+    const start = new Uint8Array(KEY_PREFIX_BYTES + (behind?.length ?? 0));
+    writeKeyPrefix(start, 0, this.#db, from);
+    start.set(behind ?? [], KEY_PREFIX_BYTES);
+    const stored = new StoredKeys(this.#engine, this.#db, start, behind !== undefined);
+    const mostDead = Math.max(most, MAX_DEAD_RECORDS);
+    let [live, dead, last] = [0, 0, from];
+    for (let wanted = Math.min(most + 1, BATCH_RECORDS); ; wanted = BATCH_RECORDS) {
+      for (const one of stored.next(wanted, this.#wallMs)) {
+        const { key } = one;
+        if ((live >= most || dead >= mostDead) && key.position !== last) return { nextPosition: key.position };
+        last = key.position;
+        const type = this.#typeOf(one, onExpired);
+        if (type === undefined) dead += 1;
+        else live += 1;
+        if ((type !== undefined && visit(key, type)) || Math.max(live - most, dead - mostDead) >= EXTRA_RECORDS) {
+          return { place: { position: last, key: key.bytes.slice(key.start, key.end) } };
+        }
+        if ((live + dead) % YIELD_EVERY.lookups === 0) yield;
+      }
+      if (stored.isAtEnd) return undefined;
+      yield;
+    }
+  }
+
+  /** Returns `undefined` if the key has no value, or is among the added keys. */
+  #typeOf({ key, state, type }: StoredKey, onExpired: ListOptions['onExpired']): ValueType | undefined {
+    if (state === 'deleted') return undefined;
+    const isWritten = this.#keyspace.keyChanges?.writes.has(key) === true;
+    if (state === 'live') return isWritten ? this.#lookUp(key) : type;
+    if (isWritten) return undefined;
+    // The lookup also has an expired value deleted, so that it cannot return under a slower clock.
+    const siblingType = this.#lookUp(key);
+    if (siblingType === undefined) onExpired?.(key);
+    return siblingType;
+  }
+
+  #lookUp({ bucket, bytes, start, end }: EngineKey): ValueType | undefined {
+    return this.#keyspace.read(bucket, bytes, start, end, this.#view) ? this.#view.type : undefined;
+  }
+}
+
+function isWithin(key: EngineKey, { from, behind }: ListOptions, end: KeyWalkEnd): boolean {
+  if (behind === undefined ? key.position < from : !isAfter(key, from, behind)) return false;
+  if (end === undefined) return true;
+  return 'place' in end ? !isAfter(key, end.place.position, end.place.key) : key.position < end.nextPosition;
+}
+
+function isAfter(key: EngineKey, position: number, name: Uint8Array): boolean {
+  return (key.position - position || compareBytes(key.bytes, key.start, key.end, name, 0, name.length)) > 0;
+}

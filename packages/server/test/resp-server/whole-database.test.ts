@@ -1,0 +1,139 @@
+/** Commands on all keys of a database, on a standalone node: in transactions and scripts, and beside other clients. */
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { PlainClient } from './plain-client.ts';
+import { RespWorld, type RespWorldOptions } from './resp-world.ts';
+
+/** `PlainClient` separates arguments by spaces, so a script's own spaces become tabs. */
+function evalOf(source: string): string {
+  return `EVAL ${source.replaceAll(/\s+/g, '\t')} 0`;
+}
+
+async function ask(world: RespWorld, ...commands: string[]): Promise<string[]> {
+  const client = new PlainClient(world);
+  client.send(...commands);
+  assert.ok(await world.scheduler.runUntil(() => client.replies.length === commands.length, 70_000));
+  client.socket.destroy();
+  return client.replies;
+}
+
+async function filled(count: number, options: RespWorldOptions = {}): Promise<RespWorld> {
+  const world = await RespWorld.open({ ...options, hasLedger: false });
+  await ask(world, `MSET ${Array.from({ length: count }, (_, n) => `k${n} v`).join(' ')}`);
+  return world;
+}
+
+/** Returns the size and the sorted keys by KEYS and by SCAN, and whether RANDOMKEY names a key that exists. */
+const LIST = evalOf(`
+  local keys, scanned, cursor = redis.call('KEYS', '*'), {}, '0'
+  repeat
+    local page = redis.call('SCAN', cursor, 'COUNT', 3)
+    cursor = page[1]
+    for _, key in ipairs(page[2]) do scanned[#scanned + 1] = key end
+  until cursor == '0'
+  table.sort(keys) table.sort(scanned)
+  local any = redis.call('RANDOMKEY')
+  return table.concat({redis.call('DBSIZE'), table.concat(keys, ','), table.concat(scanned, ','),
+    any and redis.call('EXISTS', any) or 0}, '|')`);
+
+/** Returns a random command, and applies it to `keys`. Half of the keys share a hash tag. */
+function randomStep({ random }: RespWorld, keys: Set<string>): string {
+  const below = (limit: number): number => Math.floor(random.fraction() * limit);
+  const key = `${below(2) === 0 ? '{tag}' : ''}k${below(120)}`;
+  const kind = below(400);
+  if (kind === 0) keys.clear();
+  else if (kind < 100) keys.delete(key);
+  else keys.add(key);
+  return kind === 0 ? 'FLUSHDB' : kind < 100 ? `DEL ${key}` : `SET ${key} v`;
+}
+
+const MODES: Readonly<Record<string, RespWorldOptions>> = {
+  inline: {},
+  'in slices': { always: ['script-runs-long', 'command-runs-long', 'tiny-slices'] },
+};
+
+for (const [mode, options] of Object.entries(MODES)) {
+  describe(mode, () => {
+    test("the commands see stored keys in memory and on disk, changed by the transaction's own writes", async () => {
+      const world = await RespWorld.open({ ...options, hasLedger: false, engine: { blockBytes: 256 } });
+      const keys = new Set<string>();
+      for (let round = 0; round < 12; round += 1) {
+        const [queue, expected] = [[] as string[], [] as string[]];
+        for (let part = 0; part < 2; part += 1) {
+          queue.push(...Array.from({ length: 40 }, () => randomStep(world, keys)), LIST);
+          const names = [...keys].sort().join();
+          expected.push(`${keys.size}|${names}|${names}|${Math.min(1, keys.size)}`);
+        }
+        const reply = (await ask(world, 'MULTI', ...queue, 'EXEC')).at(-1) ?? '';
+        assert.deepEqual(reply.match(/\d+\|\S*\|\d/g), expected);
+        if (round % 3 === 0) await world.scheduler.settle(world.node.flush());
+      }
+    });
+
+    test('writes that a failed script has dropped are neither counted nor listed', async () => {
+      const world = await filled(1, options);
+      const failing = evalOf("redis.call('MSET', 'a', 1, 'b', 2) redis.call('KEYS', '*') return ('x'):rep(2^27)");
+      const reply = (await ask(world, 'MULTI', 'SET c 1', failing, 'SET d 1', LIST, 'EXEC')).at(-1);
+      assert.match(reply ?? '', /nothing was written.* 3\|c,d,k0\|c,d,k0\|1/);
+    });
+
+    test('an expired key is not listed unless it is written again, and FLUSHDB removes it from the count', async () => {
+      const world = await filled(1, options);
+      await ask(world, 'SET gone v PX 20', 'SET back v PX 20');
+      await world.scheduler.runFor(25);
+      const replies = await ask(world, 'MULTI', 'SET back v', 'KEYS [gb]*', 'FLUSHDB', 'DBSIZE', 'EXEC');
+      assert.equal(replies.at(-1), '[OK, [back], OK, 0]');
+    });
+  });
+}
+
+test('a write waits for a long transaction that lists the keys, also if its key is new', async () => {
+  const world = await filled(500, MODES['in slices']);
+  const lister = new PlainClient(world);
+  lister.send('MULTI', 'KEYS new*', 'KEYS new*', 'DBSIZE', 'EXEC');
+  assert.ok(await world.scheduler.runUntil(() => world.node.holds.any, 1000));
+  await ask(world, 'SET new 1');
+  assert.equal(lister.replies.at(-1), '[[], [], 500]');
+});
+
+test('FLUSHDB is atomic for other clients, and does not delay other databases', async () => {
+  const world = await filled(5000);
+  const [flusher, other] = [new PlainClient(world), new PlainClient(world)];
+  flusher.send('FLUSHDB');
+  assert.ok(await world.scheduler.runUntil(() => world.node.engine.valueCount(0) < 5000, 1000));
+  assert.ok(world.node.engine.valueCount(0) > 0);
+  const selecting = evalOf("redis.call('SELECT', 0) return #redis.call('KEYS', 'k*')");
+  const reads = [
+    'KEYS k*',
+    'SCAN 0 MATCH k* COUNT 10000',
+    `EXISTS ${Array.from({ length: 99 }, (_, n) => `k${n}`).join(' ')}`,
+  ];
+  const waiting = [...reads.map((read) => [read]), ['DBSIZE'], ['SELECT 1', selecting]].map((commands) => {
+    const client = new PlainClient(world);
+    client.send(...commands);
+    return client;
+  });
+  other.send('SELECT 1', 'INCR n');
+  assert.ok(await world.scheduler.runUntil(() => world.node.engine.valueCount(1) === 1, 1000));
+  assert.ok(world.node.engine.valueCount(0) > 0);
+  assert.ok(await world.scheduler.runUntil(() => waiting.every(({ replies }) => /\d|]/.test(replies.join())), 10_000));
+  assert.deepEqual(
+    waiting.map(({ replies }) => replies.at(-1)),
+    ['[]', '[0, []]', '0', '0', '0'],
+  );
+});
+
+test("a transaction and a script list only the user's keys", async () => {
+  const world = await filled(20);
+  const login = ['ACL SETUSER few on nopass +@all ~k7', 'AUTH few x'];
+  const replies = await ask(
+    world,
+    ...login,
+    'MULTI',
+    'KEYS *',
+    'RANDOMKEY',
+    evalOf("return redis.call('SCAN', 0, 'COUNT', 99)"),
+    'EXEC',
+  );
+  assert.equal(replies.at(-1), '[[k7], k7, [0, [k7]]]');
+});

@@ -1,0 +1,90 @@
+/** Commands on all keys of an unsharded database, on a ring. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
+import type { SimMember } from '../../src/cluster/sim-member.ts';
+import { ask, send, SHARDED, textOf, twoLayouts, UNSHARDED } from './two-layouts.ts';
+
+const CLEAR_PREFIX = "for _, key in ipairs(redis.call('KEYS', ARGV[1])) do redis.call('DEL', key) end return 1";
+
+const KEY_COUNT = 6000;
+
+async function filled(): Promise<{ world: ClusterWorld; leader: SimMember; follower: SimMember }> {
+  const world = await twoLayouts();
+  const [any] = world.members as [SimMember];
+  for (let first = 0; first < KEY_COUNT; first += 500) {
+    await ask(world, any, UNSHARDED, `MSET ${Array.from({ length: 500 }, (_, n) => `k${first + n} v`).join(' ')}`);
+  }
+  const { router } = any.running;
+  const actor = router.routes.to(router.partitionAt(UNSHARDED, 0) as number);
+  const leader = world.members.find((one) => one.actor === actor) as SimMember;
+  return { world, leader, follower: world.members.find((one) => one !== leader) as SimMember };
+}
+
+function storedBy({ running }: SimMember): number {
+  return running.node.engine.valueCount(UNSHARDED);
+}
+
+for (const always of [[], ['script-runs-long', 'command-runs-long']]) {
+  test(`transactions and scripts use all keys through any node, ${always.length > 0 ? 'in slices' : 'inline'}`, async () => {
+    const world = await twoLayouts(always);
+    for (const member of world.members) {
+      const run = (...commands: Parameters<typeof send>[2]): Promise<string[]> =>
+        ask(world, member, UNSHARDED, ...commands);
+      await run('MSET a1 1 a2 2 b 3');
+      const queue = ['SET a3 3', ['EVAL', CLEAR_PREFIX, '0', 'a*'], 'DBSIZE', 'KEYS *', 'RANDOMKEY', 'SCAN 0'];
+      assert.equal((await run('MULTI', ...queue, 'EXEC')).at(-1), '[OK 1 1 [b] b [0 [b]]]');
+      assert.equal((await run('MULTI', 'FLUSHDB', 'SET c 1', 'KEYS *', 'EXEC')).at(-1), '[OK OK [c]]');
+      assert.deepEqual(await run(['EVAL', "return redis.call('FLUSHDB')", '0'], 'DBSIZE'), ['OK', '0']);
+      assert.ok(await world.scheduler.runUntil(() => world.members.every((one) => storedBy(one) === 0), 5000));
+    }
+  });
+}
+
+test('a transaction that selects a sharded database cannot list its keys', async () => {
+  const world = await twoLayouts();
+  const [a1] = world.members as [SimMember];
+  const lastOf = async (from: number, to: number): Promise<string> =>
+    (await ask(world, a1, from, 'MULTI', `SELECT ${to}`, 'KEYS *', 'EXEC')).at(-1) ?? '';
+  assert.match(await lastOf(UNSHARDED, SHARDED), /^EXECABORT/);
+  assert.equal(await lastOf(SHARDED, UNSHARDED), '[OK []]');
+});
+
+test("a forwarded transaction lists only the user's keys", async () => {
+  const { world, follower } = await filled();
+  const login = ['ACL SETUSER few on nopass +@all ~k7', 'AUTH few x'];
+  const replies = await ask(world, follower, UNSHARDED, ...login, 'MULTI', 'KEYS *', 'RANDOMKEY', 'EXEC');
+  assert.equal(replies.at(-1), '[[k7] k7]');
+});
+
+test('DBSIZE reads no keys', async (t) => {
+  const { world, follower } = await filled();
+  const scan = t.mock.method(follower.running.scans, 'page');
+  assert.deepEqual(await ask(world, follower, UNSHARDED, 'DBSIZE'), [String(KEY_COUNT)]);
+  assert.equal(scan.mock.callCount(), 0);
+});
+
+test('readers see all keys or none during FLUSHDB', async () => {
+  const { world, leader, follower } = await filled();
+  const flusher = send(follower, UNSHARDED, ['FLUSHDB']);
+  assert.ok(await world.scheduler.runUntil(() => storedBy(leader) < KEY_COUNT, 5000));
+  assert.ok(storedBy(leader) > KEY_COUNT / 2);
+  const reads = ['DBSIZE', `EXISTS ${Array.from({ length: 99 }, (_, n) => `k${n}`).join(' ')}`, 'KEYS *'];
+  const readers = world.members.flatMap((member) => reads.map((read) => send(member, UNSHARDED, [read])));
+  assert.ok(
+    await world.scheduler.runUntil(() => [flusher, ...readers].every((one) => one.received.length > 1), 10_000),
+  );
+  assert.deepEqual(
+    [flusher, ...readers].map(({ received }) => textOf(received[1] ?? null)),
+    ['OK', ...world.members.flatMap(() => ['0', '0', '[]'])],
+  );
+});
+
+test('the next leader finishes a FLUSHDB whose leader has crashed', async () => {
+  const { world, leader, follower } = await filled();
+  const flusher = send(follower, UNSHARDED, ['FLUSHDB', 'DBSIZE']);
+  assert.ok(await world.scheduler.runUntil(() => storedBy(leader) < KEY_COUNT, 5000));
+  leader.crash('process');
+  assert.ok(await world.scheduler.runUntil(() => flusher.received.length > 2, 10_000));
+  assert.deepEqual(flusher.received.slice(1), ['OK', 0]);
+});
