@@ -9,6 +9,7 @@ import { bucketAt, type KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { hasTableBytes, RangeExport } from '@torc/storage/transfer/range-export';
 import { FollowerQueues } from '../../pacing/follower-queues.ts';
+import { SLICE_MS } from '../../pacing/pacer.ts';
 import type { Needs } from '../../shared-parts.ts';
 import type { Partitions } from '../partitions.ts';
 
@@ -85,7 +86,8 @@ export class TableSender {
   }
 
   async #sendAll(sending: Sending): Promise<Transfer['left']> {
-    const { engine } = this.#parts.node;
+    const { engine, pacer } = this.#parts.node;
+    if (this.#isWanted(sending)) await pacer.slice('catch-up');
     if (!this.#isWanted(sending)) return 'failed';
     sending.hasBegun = true;
     const snapshot = engine.snapshots.take();
@@ -93,7 +95,7 @@ export class TableSender {
       const left: KeyRange[] = [];
       for (const range of sending.ranges) {
         // Send small ranges as records: a table for a few records would cost more than it saves.
-        if (!hasTableBytes(snapshot, range, engine.parts.compressor, this.#sizes.leastBytes)) left.push(range);
+        if (!(await this.#isLarge(snapshot, range))) left.push(range);
         else if (!(await this.#sendRange(sending, snapshot, range))) return 'failed';
       }
       return left;
@@ -105,6 +107,17 @@ export class TableSender {
     } finally {
       snapshot.close();
     }
+  }
+
+  /** This reads an index block of every sorted run, so a range of an empty bucket is not looked at. */
+  async #isLarge(snapshot: Snapshot, range: KeyRange): Promise<boolean> {
+    const { engine, pacer, ports } = this.#parts.node;
+    if (engine.valueCount(bucketAt(range.from, 0)) === 0) return false;
+    const beganMs = ports.clock.monotonicMs();
+    const isLarge = hasTableBytes(snapshot, range, engine.parts.compressor, this.#sizes.leastBytes);
+    pacer.worked('catch-up', beganMs);
+    if (ports.clock.monotonicMs() - beganMs >= SLICE_MS) await pacer.slice('catch-up');
+    return isLarge;
   }
 
   /** Resolves to whether the follower has installed the whole range. */

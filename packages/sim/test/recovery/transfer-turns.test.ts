@@ -1,0 +1,32 @@
+/** The start of a rebuild is spread over many event-loop turns. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { nodesOf, Story } from '../cluster/story.ts';
+
+test('a leader does not inspect the tables of all partitions in one turn', async (t) => {
+  const story = await Story.start({ seed: 'transfer turns', members: nodesOf('a', 3), copies: 3, partitionBits: 6 });
+  const { random, world } = story;
+  const [leader, emptied] = [story.sim('a1'), story.sim('a3')];
+  await world.pass(2500);
+  // The node has enough data for a table transfer, but each partition has too little.
+  for (let key = 0; key < 100; key += 1) {
+    const value = Array.from({ length: 600 }, () => random.below(2 ** 32).toString(36)).join('');
+    await story.write('a1', `key${key}`, value, 'quorum');
+  }
+  const { engine } = leader.running.node;
+  await world.settle(engine.flush());
+  const take = engine.snapshots.take.bind(engine.snapshots);
+  const snapshots = { all: 0, inTurn: 0, mostInTurn: 0 };
+  t.mock.method(engine.snapshots, 'take', () => {
+    if (snapshots.inTurn === 0) leader.clock.onTurnEnd(() => (snapshots.inTurn = 0));
+    snapshots.all += 1;
+    snapshots.inTurn += 1;
+    snapshots.mostInTurn = Math.max(snapshots.mostInTurn, snapshots.inTurn);
+    return take();
+  });
+  emptied.loseDisk();
+  await world.settle(emptied.start());
+  await world.pass(5000);
+  assert.ok(snapshots.all >= 16, `only ${snapshots.all} partitions were inspected`);
+  assert.ok(snapshots.mostInTurn <= 4, `${snapshots.mostInTurn} partitions were inspected in one turn`);
+});
