@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { PLANTED_BUGS, type PlantedBug } from '@torc/base/ports/probe';
-import { ALL_PACES, drawPlan } from '@torc/sim/cluster/plan-draw';
+import { ALL_PACES, drawPlan, isLayoutSeed } from '@torc/sim/cluster/plan-draw';
 import { planOf, type ClusterPlan } from '@torc/sim/cluster/plan';
 import { runSeeds } from './sim/run-seeds.ts';
 import { runLeaders } from './sim/run-leaders.ts';
@@ -27,6 +27,7 @@ Runs whole clusters on simulated disks, networks and clocks, injects faults, hea
   --operations N   client operations per run (default: 2200)
   --faults N       faults per run (default: 14, plus one per simulated minute or trickle round)
   --changes N      membership changes per run (default: random, up to 0.4 per fault)
+  --layouts        keep changing the layout of database 0 in every run (default: in one of four)
   --pace P         dense, bursts or trickle (default: random), or hours for 2 to 4 simulated hours
   --dcs N          1, 2 or 3 data centres (default: random)
   --plan FILE      run a stored plan instead of seeds
@@ -54,6 +55,7 @@ const { values } = parseArgs({
     operations: text,
     faults: text,
     changes: text,
+    layouts: flag,
     pace: text,
     dcs: text,
     plan: text,
@@ -90,6 +92,7 @@ const planted: readonly PlantedBug[] = values.plant === undefined ? [] : [oneOf(
 function planOfSeed(seed: number): ClusterPlan {
   return drawPlan({
     seed,
+    changesLayout: values.layouts || isLayoutSeed(seed),
     operations: wholeNumber('operations', values.operations, 2200, 1),
     ...(values.faults === undefined ? {} : { faults: wholeNumber('faults', values.faults, 14) }),
     ...(values.changes === undefined ? {} : { changes: wholeNumber('changes', values.changes, 0) }),

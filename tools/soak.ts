@@ -8,7 +8,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { ALL_PACES, drawPlan } from '@torc/sim/cluster/plan-draw';
+import { ALL_PACES, drawPlan, isLayoutSeed } from '@torc/sim/cluster/plan-draw';
 import { RunTotals, type TotalsData } from '@torc/sim/cluster/run-totals';
 import type { SeedRun } from '@torc/sim/cluster/seed-run';
 import { SeedPool } from './sim/seed-pool.ts';
@@ -23,6 +23,7 @@ const help = `npm run sim:soak -- [options]
   --pace P         pace of all seeds, as for npm run sim
   --faults N       faults per seed, as for npm run sim
   --changes N      membership changes per seed, as for npm run sim
+  --layouts        change layouts in every seed, as for npm run sim
   --json FILE      write the totals as JSON
   --sum FILE ...   add up files written by --json, without running any seeds
   --help           show this help
@@ -39,6 +40,7 @@ const { values, positionals } = parseArgs({
     pace: text,
     faults: text,
     changes: text,
+    layouts: { type: 'boolean', default: false },
     json: text,
     sum: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
@@ -80,7 +82,7 @@ function told(run: SeedRun): void {
   if (run.violations.length === 0) return;
   const given = (['pace', 'faults', 'changes'] as const).filter((name) => values[name] !== undefined);
   const flags = given.map((name) => ` --${name} ${values[name]}`).join('');
-  process.stdout.write(`  npm run sim -- --seed ${run.seed}${flags} --shrink\n`);
+  process.stdout.write(`  npm run sim -- --seed ${run.seed}${flags}${values.layouts ? ' --layouts' : ''} --shrink\n`);
 }
 
 async function soak(): Promise<void> {
@@ -102,7 +104,13 @@ async function soak(): Promise<void> {
     planted: [],
     next: () =>
       minutesSoFar() < minutes && totals.hours < hours
-        ? drawPlan({ seed: seed++, ...faults, ...changes, ...(pace === undefined ? {} : { pace }) })
+        ? drawPlan({
+            changesLayout: values.layouts || isLayoutSeed(seed),
+            seed: seed++,
+            ...faults,
+            ...changes,
+            ...(pace === undefined ? {} : { pace }),
+          })
         : undefined,
     onRun: told,
   });

@@ -108,7 +108,11 @@ export const EXIT_CODES: readonly ExitRow[] = [
   },
   {
     commands: ['db'],
-    means: ['the databases were listed or changed', 'the change was refused', NOT_ASKED],
+    means: [
+      'the databases were listed or changed, or began to change (with --no-wait)',
+      'the change was refused or cancelled',
+      NOT_ASKED,
+    ],
   },
   {
     commands: ['quiesce'],

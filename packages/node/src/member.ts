@@ -3,12 +3,15 @@ import type { Disk } from '@torc/base/ports/disk';
 import type { Random } from '@torc/base/ports/random';
 import { FEATURES, FUNCTIONS, type PeerIdentity, REPORTS, type Transport, USERS } from '@torc/base/ports/transport';
 import { SilenceDetector } from '@torc/cluster/failure/detector';
-import { type Topology, UNSHARDED_FORMAT } from '@torc/cluster/topology/topology';
+import { LAYOUT_CHANGE_FORMAT, type Topology } from '@torc/cluster/topology/topology';
+import { pageBucketOf } from '@torc/storage/key';
 import type { StartName } from '@torc/wire/peer/messages';
 import { HeatBalancer } from './balancing/heat-balancer.ts';
 import { LeaderAffinity } from './balancing/leader-affinity.ts';
 import { DatabaseSurvey } from './databases/database-survey.ts';
 import { UseExchange } from './databases/use-exchange.ts';
+import { LayoutDriver } from './databases/layout-driver.ts';
+import { SwitchParticipant } from './databases/switch-participant.ts';
 import { leaderCollectorScope } from './collector/leader-collector-scope.ts';
 import { LeaderScope } from './expiry/leader-scope.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
@@ -49,7 +52,7 @@ import type { HeardStarts } from './membership/heard-starts.ts';
 import { RecoveryStatus } from './store/recovery-status.ts';
 
 /** The newest version of the cluster's topology format that this node supports. */
-const FORMAT_NUMBER = UNSHARDED_FORMAT;
+const FORMAT_NUMBER = LAYOUT_CHANGE_FORMAT;
 
 export interface Membership {
   readonly actor: number;
@@ -104,6 +107,7 @@ export interface Member {
   readonly scans: RingScan;
   readonly mover: Mover;
   readonly databases: DatabaseSurvey;
+  readonly layouts: LayoutDriver;
   readonly heat: HeatBalancer;
   readonly reports: PeerReports;
   /** Starts replication and routing. `runner` executes the commands that are routed to this member. */
@@ -152,11 +156,11 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const router = new Router({ ...shared, leaders, affinity, life: start.life, withoutMajority, policy });
   const core = { ring, peers, changes, recoveryStatus, leaders, router };
   const { gossip, horizon } = gossipOf(opened, core, policy, membership.release);
-  const { users, functions, uses } = exchangesOf(shared, membership);
-  const scripts = new ScriptBroadcast(shared);
-  const reports = new PeerReports(shared);
+  const exchanges = exchangesOf(shared, membership);
+  const [scripts, reports] = [new ScriptBroadcast(shared), new PeerReports(shared)];
   const mover = moverOf(opened, { ...core, gossip }, membership);
   const databases = new DatabaseSurvey({ ...core, clock, engine: parts.engine, collector: parts.collector, disk });
+  const layouts = layoutDriverOf(parts, core);
   const heat = new HeatBalancer({ ...parts, ...shared, ...core, disk, gossip, affinity });
   const scans = new RingScan({ ...core, clock, node, cursors: new Cursors(ring.topology.clusterId) });
   const relay = new Relay({ ...shared, stamps, broker: parts.broker, life: start.life });
@@ -166,21 +170,20 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   recordStore.announceBusy = (bytes) => peers.busyNotices.announce(bytes);
   serveFetches(peers.handlers, node);
   deleteAsLeader(parts, core);
-  for (const part of [peers, startCheck, mover]) part.begin();
+  for (const part of [peers, startCheck, mover, layouts]) part.begin();
   const begin = (runner: CommandRunner): void => {
     for (const part of [router, scripts, waitRelay]) part.begin(runner);
     leaders.begin();
   };
   const leave = async (): Promise<void> => {
-    mover.close();
+    for (const driver of [mover, layouts]) driver.close();
     await leaders.recovery.handOver();
-    for (const sender of [heat, leaders, startCheck, users, functions, uses, relay, waitRelay, peers]) sender?.close();
+    for (const part of [heat, leaders, startCheck, ...Object.values(exchanges), relay, waitRelay, peers]) part?.close();
     await transport.close();
     leaders.noteStop();
   };
-  const isRestored = files.restored !== undefined;
-  const services = { gossip, horizon, users, functions, uses, scripts, mover, databases, heat, scans, reports };
-  return { ...core, ...services, node, heard: files.heard, isRestored, begin, leave };
+  const services = { gossip, horizon, ...exchanges, scripts, mover, databases, layouts, heat, scans, reports };
+  return { ...core, ...services, node, heard: files.heard, isRestored: files.restored !== undefined, begin, leave };
 }
 
 /** Restricts background expiry and the collector to the partitions that this node leads. */
@@ -188,6 +191,17 @@ function deleteAsLeader(parts: NodeParts, core: Pick<Member, 'ring' | 'peers' | 
   const expiry = new LeaderScope({ ...core, clock: parts.ports.clock, expiryClock: parts.clock });
   parts.sweep.use(expiry);
   parts.collector.use(leaderCollectorScope(parts.identity.actor, core, expiry));
+}
+
+function layoutDriverOf(
+  { engine, ports: { clock, probe } }: NodeParts,
+  core: Pick<Member, 'ring' | 'peers' | 'changes' | 'leaders' | 'router'>,
+): LayoutDriver {
+  // A collection that was renamed across slots has its pages in another partition than its key would be.
+  const shardingObstacle = (db: number): string | undefined =>
+    engine.valueCount(pageBucketOf(db)) > 0 ? 'has collections in this database' : undefined;
+  const participant = new SwitchParticipant({ ...core, clock, probe, shardingObstacle });
+  return new LayoutDriver({ ...core, clock, probe, participant });
 }
 
 function exchangesOf(

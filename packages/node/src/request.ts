@@ -240,6 +240,11 @@ export interface LeaderApi {
   arcAt(db: number, position: number): number | undefined;
   /** Whether a command that was routed to this partition may use the database. See `Partitions.admits`. */
   admits(partition: number, db: number): boolean;
+  /**
+   * Returns a promise if the database is paused because a layout is about to change. A client's command should await it
+   * before it calls `arcAt`.
+   */
+  pauseOf(db: number): Promise<undefined> | undefined;
   /** Sends a request to its partition's leader. The request may complete before this call returns. */
   run(request: RoutedRequest): void;
   /**

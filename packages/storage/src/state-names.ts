@@ -42,3 +42,5 @@ export const STATE_STORE_ID = 13;
  * one of them has run.
  */
 export const STATE_USES_BOOT = 14;
+/** The last switch of a database's layout in which this directory took part, and how far it got. */
+export const STATE_LAYOUT_SWITCH = 15;

@@ -149,6 +149,9 @@ export const USES = 'uses';
 /** Feature: as the leader of an unsharded database, the node runs DBSIZE, FLUSHDB and the commands that list keys. */
 export const WHOLE_DATABASE = 'whole-database';
 
+/** Feature: the node answers `prepare-switch`, so databases with data can change their layout. */
+export const LAYOUT_CHANGES = 'layout-changes';
+
 /** Feature: the node stores function libraries. Like `USERS`, it is not announced by an embedded node. */
 export const FUNCTIONS = 'functions';
 
@@ -181,6 +184,7 @@ export const FEATURES: readonly string[] = [
   BUSY_NOTICES,
   USES,
   WHOLE_DATABASE,
+  LAYOUT_CHANGES,
 ];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {

@@ -9,6 +9,11 @@ export class DamagedBackup extends BackupError {
   override readonly name = 'DamagedBackup';
 }
 
+/** The planned shares no longer exist, because a database has changed its layout. */
+export class LayoutChanged extends BackupError {
+  override readonly name = 'LayoutChanged';
+}
+
 /** A request failed for a reason that may pass, such as a failover. */
 export class Interruption extends BackupError {
   override readonly name: string = 'Interruption';

@@ -76,7 +76,7 @@ export class BackupCreation {
     const shares = await this.#copy.run();
     requireSameStore(plan.clusterId, idsBefore, await withRetries(() => link.plan()));
     const keysIn = (db: number): number => totalOf(shares, ({ keys }) => keys[db] ?? 0);
-    const databases = plan.databases.map((database) => ({ ...database, keys: keysIn(database.db) }));
+    const databases = this.#copy.plan.databases.map((database) => ({ ...database, keys: keysIn(database.db) }));
     const { clusterId, hints, unreachable } = plan;
     const head = {
       id: folder.id,

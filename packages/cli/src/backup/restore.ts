@@ -110,7 +110,7 @@ export class Restoration {
       .map(({ db }) => db);
   }
 
-  /** Returns the databases whose layouts still differ. Only a ring has layouts, and only empty databases can change. */
+  /** Returns the databases whose layouts still differ. Only a ring has layouts, and only empty ones are changed. */
   async #setLayouts(plan: Plan): Promise<number[]> {
     const differing = this.#databases.filter(({ db, layout }) => {
       const present = plan.databases.find((database) => database.db === db)?.layout ?? null;

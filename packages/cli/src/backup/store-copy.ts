@@ -2,14 +2,15 @@
  * Copies all shares of a store.
  *
  * 1. A share counts as copied only if its leader confirmed that the snapshot has exactly the planned key range.
- * 2. A share that was split meanwhile is replaced by its pieces. Any other change of the partitions fails the backup.
+ * 2. A share that was split meanwhile is replaced by its pieces. After a change of a layout, the copy starts again
+ *    with the new plan, and keeps only the shares that are in both plans.
  * 3. The result is returned only if the copied shares cover every database exactly once.
  */
 import type { Plan, PlannedShare } from '@torc/server/admin/backup-plan';
 import { POSITIONS } from '@torc/server/backup/digest-list';
 import { type Share, shareName } from '@torc/server/backup/share';
 import type { WorkState } from '../work-progress.ts';
-import { BackupError, DamagedBackup, ShareChanged } from './backup-error.ts';
+import { BackupError, DamagedBackup, LayoutChanged, ShareChanged } from './backup-error.ts';
 import { coversExactly, overlap } from './coverage.ts';
 import { inParallel } from './in-parallel.ts';
 import { type StoredShare, totalOf } from './manifest.ts';
@@ -18,6 +19,8 @@ import { type CopyPorts, ShareCopy } from './share-copy.ts';
 import { findDamage } from './verify.ts';
 
 const SHARES_AT_ONCE = 4;
+/** A layout change has up to two switches. */
+const MAX_RESTARTS = 4;
 
 export interface StoreCopyPorts extends CopyPorts {
   readonly verifies: boolean;
@@ -30,7 +33,10 @@ export class StoreCopy {
   #plan: Plan;
   /** The progress of the latest attempt for each share. */
   readonly #attempts = new Map<Share, ShareCopy['progress']>();
-  readonly #copied: Share[] = [];
+  /** The shares of the current plan that have been copied. */
+  #copied: Share[] = [];
+  /** The result for each share that has been copied under any plan, by name. */
+  readonly #finished = new Map<string, StoredShare[]>();
 
   /** `bases` has the shares of the previous backup, by name. */
   constructor(ports: StoreCopyPorts, plan: Plan, bases: ReadonlyMap<string, StoredShare>) {
@@ -48,8 +54,28 @@ export class StoreCopy {
     return { doneBytes, totalBytes, detail: `${doneKeys.toLocaleString('en-US')} keys` };
   }
 
+  /** The latest plan. */
+  get plan(): Plan {
+    return this.#plan;
+  }
+
   /** Returns the shares that have keys. */
   async run(): Promise<StoredShare[]> {
+    for (let restarts = 0; ; restarts += 1) {
+      try {
+        return await this.#copyAll();
+      } catch (error) {
+        if (!(error instanceof LayoutChanged) || restarts === MAX_RESTARTS) throw error;
+      }
+      const planned = new Set(this.#plan.shares.map(shareName));
+      for (const share of this.#attempts.keys()) {
+        if (!planned.has(shareName(share)) || !this.#finished.has(shareName(share))) this.#attempts.delete(share);
+      }
+      this.#copied = [];
+    }
+  }
+
+  async #copyAll(): Promise<StoredShare[]> {
     const { databases, shares } = this.#plan;
     const stored = await inParallel(shares, SHARES_AT_ONCE, (share) => this.#copy(share));
     const everything = { databases: databases.map(({ db }) => db), first: 0, last: POSITIONS - 1 };
@@ -61,7 +87,10 @@ export class StoreCopy {
     const stored: StoredShare[] = [];
     const pieces = await withRetries(async () => {
       try {
-        stored.push(...(await this.#copyOnto(this.#bases.get(shareName(share)), share)));
+        const name = shareName(share);
+        const copy = this.#finished.get(name) ?? (await this.#copyOnto(this.#bases.get(name), share));
+        this.#finished.set(name, copy);
+        stored.push(...copy);
         this.#copied.push(share);
         return [];
       } catch (error) {
@@ -81,7 +110,7 @@ export class StoreCopy {
   #piecesOf(share: Share): PlannedShare[] {
     const pieces = this.#plan.shares.filter((other) => overlap(other, share));
     if (coversExactly(pieces, share)) return pieces.length > 1 ? pieces : [];
-    throw new BackupError('the layout of a database changed during the backup: run it again');
+    throw new LayoutChanged('the layouts of databases kept changing during the backup: run it again');
   }
 
   /** If the base turns out to be damaged, the share is copied whole. */

@@ -4,7 +4,7 @@
  */
 import { addressOf } from '@torc/client/connection/redis-url';
 import { AskError, replyText } from '@torc/server/net/ask-server';
-import type { ChangeStatus, Refused, Status } from '@torc/server/status';
+import type { ChangeStatus, DatabaseStatus, Refused, Status } from '@torc/server/status';
 import { ask, type Asked, askStatus } from '../ask-node.ts';
 
 /** Request timeout. It exceeds the node's own timeout for committing a membership change. */
@@ -41,6 +41,13 @@ export class ChangeList {
   /** Returns the changes, oldest first. Rejects with an `AskError` if no member responds. */
   read(): Promise<readonly ChangeStatus[]> {
     return this.#any(async (asked) => jsonOf<ChangeStatus[]>(asked, replyText(await ask(asked, ['TORC.MOVES']))));
+  }
+
+  /** Like `read`, for the databases and their layout changes. */
+  databases(): Promise<readonly DatabaseStatus[]> {
+    return this.#any(async (asked) =>
+      jsonOf<DatabaseStatus[]>(asked, replyText(await ask(asked, ['TORC.DB', 'LIST']))),
+    );
   }
 
   async #any<Answer>(work: (asked: Asked) => Promise<Answer>): Promise<Answer> {

@@ -8,11 +8,11 @@ import type { ChangeList } from './ask-changes.ts';
 import { isOpen, progressText } from './change-text.ts';
 
 /** Polling interval. */
-const LOOK_MS = 200;
-const SILENCE_MS = 30_000;
+export const LOOK_MS = 200;
+export const SILENCE_MS = 30_000;
 
 /** The exit code when the user stops waiting with Ctrl-C. By convention it is 128 plus the signal number of SIGINT. */
-const LEFT = 130;
+export const LEFT = 130;
 
 /**
  * Returns the final status of the changes once all have ended. Rejects with an `AskError` if no member responds for

@@ -1,10 +1,12 @@
-/** `torc db`: lists the databases, and changes the layout of empty ones. */
+/** `torc db`: lists the databases, and changes their layouts. */
 import process from 'node:process';
 import { Argument, Command } from 'commander';
 import type { DatabaseStatus, Layout } from '@torc/server/status';
 import { closedProblems } from '@torc/server/health/database-text';
-import { askRing } from '../changes/ask-changes.ts';
+import { parseDatabaseList } from '@torc/server/join/database-list';
+import { askRing, ChangeList } from '../changes/ask-changes.ts';
 import { checkUses, useNotes, verdictCell } from '../changes/database-uses.ts';
+import { followLayouts, layoutChangeLines } from '../changes/follow-layouts.ts';
 import { reportRefusal } from '../changes/run-change.ts';
 import { databases } from '../flags/database-list.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
@@ -15,41 +17,43 @@ import { teach } from '../teach.ts';
 
 const LAYOUTS = { shard: 'sharded', unshard: 'unsharded' } as const satisfies Record<string, Layout>;
 
-type Action = keyof typeof LAYOUTS | 'list' | 'clear-uses';
-type DbFlags = NodeFlags & { readonly force: boolean };
+type Action = keyof typeof LAYOUTS | 'list' | 'cancel' | 'clear-uses';
+type DbFlags = NodeFlags & { readonly force: boolean; readonly wait: boolean };
 
 export function dbCommand(): Command {
   const command = new Command('db')
-    .summary('list the databases, or change the layout of empty ones')
+    .summary('list the databases, or change their layouts')
     .description(
-      'List the databases, or change the layout of empty ones. A sharded database spreads its keys over all nodes. An unsharded database has one leader and must fit on one disk, but transactions and scripts can use any of its keys.',
+      'List the databases, or change their layouts while they serve. A sharded database spreads its keys over all nodes. An unsharded database has one leader and must fit on one disk, but transactions and scripts can use any of its keys.',
     )
-    .addArgument(new Argument('[action]').choices(['list', ...Object.keys(LAYOUTS), 'clear-uses']).default('list'))
+    .addArgument(
+      new Argument('[action]').choices(['list', ...Object.keys(LAYOUTS), 'cancel', 'clear-uses']).default('list'),
+    )
     .argument('[databases]', 'database numbers, such as 3, 1-15 or 1,4-6', databases)
     .option('--force', 'shard a database although it has run commands that would then fail', false)
+    .option('--no-wait', 'exit as soon as the change has started')
     .option('--json', 'print the output as JSON', false);
   addNodeOptions(command);
   teach(command, {
     examples: [
       ['torc db', 'list the databases'],
-      ['torc db shard 15', 'spread the future keys of database 15 over all nodes'],
+      ['torc db shard 15', 'spread the keys of database 15 over all nodes'],
       ['torc db unshard 15', 'keep them in one partition instead'],
       ['torc db clear-uses 15', 'forget the commands that argue against sharding it'],
     ],
     notes: [
-      'A change needs every member to be up. The databases reject commands with UNAVAILABLE while it runs, usually for less than a second. After the first "unshard", the ring cannot return to a release without unsharded databases.',
+      'A change needs every member to be up, and continues if you interrupt this command. Clients wait once or twice, usually for well under a second; an empty database answers UNAVAILABLE instead. "cancel" ends a change that has not taken effect. After a change, the ring may be unable to return to an earlier release.',
     ],
   });
   return command.action((action: Action, list: string | undefined, flags: DbFlags) => {
     if (action === 'list' && list !== undefined) command.error('error: torc db list takes no databases');
     if (action === 'list') return reportErrors(() => show(flags, ['LIST']));
     if (list === undefined) return command.error(`error: missing databases: use torc db ${action} 1-15, for example`);
+    if (action === 'cancel') return reportErrors(() => show(flags, ['CANCEL', list]));
     if (action === 'clear-uses') return reportErrors(() => show(flags, ['CLEARUSES', list]));
     return reportErrors(async () => {
       const refusal = action === 'shard' ? await checkUses(flags, list) : undefined;
-      return refusal === undefined
-        ? show(flags, ['LAYOUT', list, LAYOUTS[action]])
-        : reportRefusal(refusal, flags.json);
+      return refusal === undefined ? change(flags, list, LAYOUTS[action]) : reportRefusal(refusal, flags.json);
     });
   });
 }
@@ -57,9 +61,25 @@ export function dbCommand(): Command {
 async function show(flags: NodeFlags, words: readonly string[]): Promise<number> {
   const all = await askRing<readonly DatabaseStatus[]>(flags, 'TORC.DB', ...words);
   if ('refused' in all) return reportRefusal(all, flags.json);
-  if (flags.json) printJson({ databases: all });
-  else process.stdout.write(listText(all));
+  print(all, flags);
   return 0;
+}
+
+async function change(flags: DbFlags, list: string, layout: Layout): Promise<number> {
+  const wanted = parseDatabaseList(list);
+  const begun = await askRing<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LAYOUT', list, layout);
+  if ('refused' in begun) return reportRefusal(begun, flags.json);
+  const all = flags.wait ? await followLayouts(new ChangeList(flags), begun, wanted) : begun;
+  print(all, flags);
+  const lacking = all.filter((one) => wanted.includes(one.db) && (one.change ?? one).layout !== layout);
+  if (lacking.length === 0) return 0;
+  process.stderr.write(`torc: the change of database ${lacking.map(({ db }) => db).join(', ')} was cancelled\n`);
+  return 1;
+}
+
+function print(all: readonly DatabaseStatus[], { json }: NodeFlags): void {
+  if (json) printJson({ databases: all });
+  else process.stdout.write(listText(all));
 }
 
 function listText(all: readonly DatabaseStatus[]): string {
@@ -74,6 +94,7 @@ function listText(all: readonly DatabaseStatus[]): string {
   }));
   const notes = [
     'KEYS and SIZE are estimates for one copy. SIZE omits recent writes that are not yet flushed to tables.',
+    ...layoutChangeLines(all),
     ...useNotes(all),
     ...closedProblems(all.filter(({ isClosed }) => isClosed).map(({ db }) => db)),
   ];

@@ -7,6 +7,7 @@ import {
   STATE_HEARD_STAMP,
   STATE_KEPT_LOG,
   STATE_LAST_BACKUP_MS,
+  STATE_LAYOUT_SWITCH,
   STATE_STAMP_CEILING,
   STATE_STORE_ID,
   STATE_STRAY_KEYS,
@@ -27,6 +28,7 @@ const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
   [STATE_LAST_BACKUP_MS, 'last backup (ms)'],
   [STATE_STORE_ID, 'store id for backups'],
   [STATE_USES_BOOT, 'uses recorded up to boot'],
+  [STATE_LAYOUT_SWITCH, 'last switch of a layout'],
 ]);
 
 export function manifestText(report: ManifestReport): string {

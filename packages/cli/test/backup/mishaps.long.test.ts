@@ -62,13 +62,15 @@ describe('torc backup', { timeout: 900_000 }, () => {
     assertSame(await contentsOf(target), await contentsOf(n1.port));
   });
 
-  test('fails if the layout of a database changes', async () => {
+  test('continues when the layout of a database changes', async () => {
     await using ring = await TorcRing.start(1, undefined, '--partitions', '16');
     const { port } = ring.node(1);
     await send(port, ['SELECT', '1'], ...everyType(8));
-    const creating = backUpWith('layout', port, 7, async () => void (await sh('torc db unshard 1', port)));
-    await assert.rejects(creating, /layout of a database changed/);
-    assert.deepEqual(readdirSync(join(place.folder, 'layout')), []);
+    const { databases } = await backUpWith('layout', port, 7, async () => void (await sh('torc db unshard 1', port)));
+    assert.equal(databases[1]?.layout, 'unsharded');
+    const target = await place.node();
+    await sh('torc backup restore layout', target);
+    assertSame(await contentsOf(target), await contentsOf(port));
   });
 
   test('fails if the node restarts with an empty disk', async () => {

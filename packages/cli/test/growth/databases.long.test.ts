@@ -58,7 +58,6 @@ test('a new ring keeps transactions atomic through a failover, a lost disk and a
   assert.match((await ring.run('torc db')).text, /^ *1 +db1 .* commands fail$[^]*MULTI of INCR with keys 'a' and 'b'/m);
   assert.match((await ring.run('torc db shard 1', 1)).err, /would fail if it were sharded[^]*add --force/);
   assert.match((await ring.run('torc db clear-uses 1')).text, /^ *1 +db1 .* safe$/m);
-  assert.match((await ring.run('torc db shard 1', 1)).err, /database 1 has keys.*FLUSHDB/);
   using client = await RawClient.connect(n3.port);
   await client.command('SELECT', '1');
   assert.match(textOf(await client.command('MOVE', 'a', '2')), /^CROSSSLOT an unsharded database/);

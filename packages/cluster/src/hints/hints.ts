@@ -341,7 +341,7 @@ export class Hints {
     const { copies, replicas } = this.#context;
     const { partition, id } = hint;
     const role = replicas.get(partition)?.role;
-    if (role?.kind !== 'leader' || !role.state.serves || role.state.isHolding) return;
+    if (role?.kind !== 'leader' || !role.state.serves || role.state.isHolding || role.state.isFrozen) return;
     const { state } = role;
     // Do not merge a hint that is older than the tombstone garbage-collection threshold. Such a hint has already been
     // delivered, and merging it again could resurrect a deleted key whose tombstone has been dropped.

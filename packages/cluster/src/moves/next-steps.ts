@@ -23,6 +23,7 @@
  *    leader is active (`fence.ts`).
  */
 import { assert } from '@torc/base/assert';
+import { attemptOf, hasStagingClass } from '../topology/layout-changes.ts';
 import type { ReplicaEdit } from '../topology/replica-edits.ts';
 import { isUnanimous, type Member, type Placement, type Topology } from '../topology/topology.ts';
 import { type ClassHome, crowding, type HomePlan, MIN_COPIES } from './home.ts';
@@ -117,6 +118,8 @@ export function unsettled(situation: Situation): PartitionAt[] {
 
 /** Returns the changes to the partitions' replica sets that the next version of the topology should contain. */
 export function nextSteps(situation: Situation, reports: Reports): ReplicaEdit[] {
+  // Any edit would make the attempt to switch a database's layout fail.
+  if (attemptOf(situation.topology) !== undefined) return [];
   const outlook = outlookOf(situation);
   const edits: ReplicaEdit[] = [];
   const reported: Reported[] = [];
@@ -156,15 +159,15 @@ function outlookOf(situation: Situation): Outlook {
   const subjects = new Set(paused.flatMap((change) => subjectsOf(topology, change)));
   const isAllPaused = paused.some(({ kind }) => kind === 'rebalance');
   const dead = deadLeavers(topology, down);
-  // Normally a member must have been up for a while before it receives replicas. While an operator's membership change
-  // is running, every member that is currently up may receive them.
+  // Normally a member must have been up for a while before it receives replicas. While an operator's change of members
+  // or of a layout is running, every member that is currently up may receive them.
   const up = topology.members.map(({ actor }) => actor).filter((actor) => !down.has(actor));
   return {
     ...situation,
     members: new Map(topology.members.map((member) => [member.actor, member])),
     dead,
     away: new Set([...away, ...dead]),
-    steady: open.length > paused.length ? new Set(up) : steady,
+    steady: open.length > paused.length || hasStagingClass(topology) ? new Set(up) : steady,
     isPaused: (actor) => isAllPaused || subjects.has(actor),
   };
 }

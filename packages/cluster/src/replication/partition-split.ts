@@ -10,7 +10,8 @@
  *    when it neither leads nor follows any partition, so that no write in progress loses a follower.
  * 4. The node that led the parent starts elections for the children at once.
  *
- * The partition of an unsharded database goes through the same steps, with itself as its only child.
+ * The partition of an unsharded database goes through the same steps, with itself as its only child. So do all
+ * partitions when a database switches its layout, which is a split with no doubling.
  */
 import { assert } from '@torc/base/assert';
 import { partsOf } from '../ring/doubling.ts';
@@ -50,9 +51,9 @@ export class PartitionSplit {
   /**
    * Splits every local partition `doublings` times. It first makes all replicas stop leading and following. It then
    * calls `renumber`, which must switch the storage layer to the new partition numbers. Each new partition stays
-   * inactive until it is given its replica configuration.
+   * inactive until it is given its replica configuration. Partitions for which `exists` is then false are forgotten.
    */
-  apply(doublings: number, renumber: () => void, nowMs: number): void {
+  apply(doublings: number, renumber: () => void, nowMs: number, exists = (_partition: number): boolean => true): void {
     const context = this.#context;
     const [replicas, placements] = [[...context.replicas.values()], [...context.placements]];
     context.nowMs = nowMs;
@@ -64,12 +65,12 @@ export class PartitionSplit {
     context.replicas.clear();
     context.placements.clear();
     for (const [whole, placement] of placements) {
-      for (const partition of partsOf(whole, doublings)) context.placements.set(partition, placement);
+      for (const partition of partsOf(whole, doublings).filter(exists)) context.placements.set(partition, placement);
     }
     for (const whole of replicas) {
       const parts = partsOf(whole.partition, doublings);
       whole.requests.keepNewest(Math.floor(context.options.commandNames / parts.length));
-      for (const partition of parts) context.replicas.set(partition, this.#childOf(whole, partition));
+      for (const partition of parts.filter(exists)) context.replicas.set(partition, this.#childOf(whole, partition));
     }
   }
 

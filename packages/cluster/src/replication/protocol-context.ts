@@ -144,6 +144,8 @@ export class ProtocolContext {
   readonly conditions: Map<number, number> = new Map();
   /** Nodes that lead only as a last resort: quiesced, or in a data centre that is out of service. */
   avoided: ReadonlySet<number> = new Set();
+  /** See `ReplicaMaintenance.freeze`. */
+  isFrozen: (partition: number) => boolean = () => false;
   readonly flaws: Flaws;
   readonly replicas: Map<number, Replica> = new Map();
   /**

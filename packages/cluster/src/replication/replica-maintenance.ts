@@ -1,6 +1,7 @@
 /**
  * Queries and operations on single replicas, which the node uses for moves, repairs, and lost, damaged or full disks.
  */
+import { assert } from '@torc/base/assert';
 import { Backlog } from './backlog.ts';
 import { isCommitted } from './leader/commits.ts';
 import type { ProtocolContext } from './protocol-context.ts';
@@ -65,6 +66,21 @@ export class ReplicaMaintenance {
     const { state } = role;
     state.isDraining = true;
     return !state.serves || (state.waits.length === 0 && isCommitted(state, state.touched));
+  }
+
+  /** Sets the partitions in which this node, as the current or a later leader, runs no command and merges no hint. */
+  freeze(isFrozen: (partition: number) => boolean): void {
+    this.#context.isFrozen = isFrozen;
+    for (const { partition, role } of this.#context.replicas.values()) {
+      if (role.kind === 'leader') role.state.isFrozen = isFrozen(partition);
+    }
+  }
+
+  /** Sends an append to all followers of a partition that this node leads, and returns its number. */
+  forceAppend(partition: number): number {
+    const state = this.#leader.byPartition.get(partition);
+    assert(state !== undefined, 'only a leader sends appends');
+    return this.#leader.confirm(state);
   }
 
   /**

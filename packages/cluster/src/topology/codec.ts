@@ -16,6 +16,7 @@ import { LIMITS } from './limits.ts';
 import {
   canGrow,
   isAgreed,
+  LAYOUT_CHANGE_FORMAT,
   partitionCountOf,
   UNSHARDED_FORMAT,
   type Bucket,
@@ -33,9 +34,10 @@ const MAGIC = 'TORCTOPO';
 /**
  * The latest version of the topology encoding. Version 2 added the history of topology changes. Version 3 added
  * membership changes. Version 4 added unsharded databases. Version 5 adds no bytes: it says that collections are
- * allowed, and is used with any format number.
+ * allowed, and is used with format numbers up to 5. Version 6 adds none either: it keeps releases that ignore the
+ * labels of layout changes out of the ring.
  */
-const VERSION = 5;
+const VERSION = 6;
 const COLLECTIONS_VERSION = 5;
 const CRC_BYTES = 4;
 /** A state is encoded as its index in this list. */
@@ -91,7 +93,7 @@ export function decodeTopology(bytes: Uint8Array): Topology {
   if (sum !== crc32c(bytes, 0, bytes.length - CRC_BYTES)) throw new CodecError('topology checksum mismatch');
   const body = readBody(reader);
   const whole = canGrow(body) ? readGrowth(reader, body) : body;
-  const topology: Topology = version === COLLECTIONS_VERSION ? { ...whole, allowsCollections: true } : whole;
+  const topology: Topology = version >= COLLECTIONS_VERSION ? { ...whole, allowsCollections: true } : whole;
   if (version !== versionOf(topology))
     throw new CodecError('malformed topology: the version in its header does not match its contents');
   if (!reader.isDone) throw new CodecError(`unexpected data after the topology, at byte ${reader.at}`);
@@ -101,7 +103,8 @@ export function decodeTopology(bytes: Uint8Array): Topology {
 }
 
 function versionOf(topology: Topology): number {
-  if (topology.allowsCollections === true) return COLLECTIONS_VERSION;
+  if (topology.allowsCollections === true)
+    return topology.formatNumber >= LAYOUT_CHANGE_FORMAT ? VERSION : COLLECTIONS_VERSION;
   if (topology.formatNumber >= UNSHARDED_FORMAT) return 4;
   return canGrow(topology) ? 3 : isAgreed(topology) ? 2 : 1;
 }

@@ -199,6 +199,9 @@ export function canGrow({ formatNumber }: Pick<Topology, 'formatNumber'>): boole
 /** The first value of `Topology.formatNumber` that allows unsharded databases. */
 export const UNSHARDED_FORMAT = 5;
 
+/** The first value of `Topology.formatNumber` in which a database with data may change its layout. */
+export const LAYOUT_CHANGE_FORMAT = 6;
+
 /** Thrown for an invalid topology or edit. Nothing was changed. */
 export class TopologyError extends Error {
   override readonly name = 'TopologyError';

@@ -85,10 +85,10 @@ test('bytes with a right checksum are refused, or are the one form of what they 
 
 test('a version that is not known is told by its number', () => {
   const later = encodeTopology(example());
-  later[8] = 6;
+  later[8] = 7;
   assert.throws(
     () => decodeTopology(resealed(later)),
-    /unsupported topology version 6; this release reads versions 1 to 5/,
+    /unsupported topology version 7; this release reads versions 1 to 6/,
   );
 });
 

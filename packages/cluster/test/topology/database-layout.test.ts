@@ -6,12 +6,14 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { topologyOf } from '@torc/sim/cluster/cluster-world';
 import { planChange } from '../../src/moves/change-plan.ts';
+import { withAttempt, withLayoutRequests, withStagingClass, withSwitch } from '../../src/moves/layout-steps.ts';
 import { withUnshardedClass } from '../../src/moves/unsharded-class.ts';
 import { arcOf, partitionOfArc, partsOf } from '../../src/ring/doubling.ts';
 import { firstPartitionOf } from '../../src/ring/partition-number.ts';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
 import { closureOf, unshardedDatabases, withClosure, withLayout } from '../../src/topology/database-layout.ts';
 import { doublePartitions, edited } from '../../src/topology/edits.ts';
+import { lastSwitchOf, layoutRequestsOf, STAGING_CLASS } from '../../src/topology/layout-changes.ts';
 import { classOf, type Topology, UNSHARDED_CLASS } from '../../src/topology/topology.ts';
 
 const GIB = 2 ** 30;
@@ -69,6 +71,18 @@ for (const [fixture, formatNumber, before] of [
     assert.deepEqual(encodeTopology(topology), bytes);
   });
 }
+
+test('version 6, with a database in the staging class, is read and written as its fixture has it', () => {
+  const requested = withLayoutRequests(ringOf(4), [{ db: 1, layout: 'sharded' }]) as Topology;
+  const staged = withSwitch(withAttempt(withStagingClass(requested, 1), { db: 1, to: STAGING_CLASS }));
+  const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-6', import.meta.url)));
+  const read = decodeTopology(bytes);
+  assert.deepEqual(
+    [bytes[8], read.buckets[1]?.placementClass, layoutRequestsOf(read), lastSwitchOf(read)?.db],
+    [6, STAGING_CLASS, [{ db: 1, layout: 'sharded' }], 1],
+  );
+  assert.deepEqual(encodeTopology(staged), bytes);
+});
 
 test('allowing collections changes only the version, whatever the format', () => {
   for (const before of [shardedRing(3), ringOf(3)]) {

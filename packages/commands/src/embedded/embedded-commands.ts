@@ -147,6 +147,8 @@ export class EmbeddedCommands {
     this.#idle = undefined;
     const { clock, node } = this.#server;
     assert(node.member !== undefined, 'a node of a ring is a member');
+    const pause = ringHost.leaders.pauseOf(call.db);
+    if (pause !== undefined) await pause;
     const leftMs = caller.leftMs - Math.min(EARLIER_MS, caller.leftMs / 2);
     const ring = new RingApi(node.member, clock, { ...DEFAULT_RING_API, deadlineMs: leftMs });
     call.deadlineMs = clock.monotonicMs() + leftMs;

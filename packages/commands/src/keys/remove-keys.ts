@@ -24,6 +24,7 @@ export async function removeAtLeaders(
   db: number,
   keys: readonly Uint8Array[],
 ): Promise<string | undefined> {
+  await ringHost.leaders.pauseOf(db);
   const groups = new Map<number, Uint8Array[]>();
   for (const key of keys) {
     const arc = ringHost.leaders.arcAt(db, positionOf(key, 0, key.length));

@@ -69,6 +69,8 @@ export class BlockedCall {
   #parts: Part[];
   #joined: JoinedReply | undefined;
   #isTaking = false;
+  /** False once a pause has delayed a take beyond `start`. */
+  #mayRedirect = true;
   #isSettled = false;
   /** The final reply, unless the pending take finds something. */
   #lastReply: Uint8Array | undefined;
@@ -118,10 +120,13 @@ export class BlockedCall {
   }
 
   #take(part: Part): void {
-    const pause = this.hasWaited ? this.#client.pause?.() : undefined;
-    if (pause !== undefined) return this.#proceedAfter(pause);
     const call = this.#call;
     const { ringHost } = call;
+    const pause = (this.hasWaited ? this.#client.pause?.() : undefined) ?? ringHost?.leaders.pauseOf(call.db);
+    if (pause !== undefined) {
+      this.#mayRedirect = false;
+      return this.#proceedAfter(pause);
+    }
     const onTaken: OnTaken = (taken) => this.#onTaken(part, taken);
     call.args = part.args;
     call.isWoken = this.hasWaited;
@@ -132,7 +137,8 @@ export class BlockedCall {
     const place = new SharedArc(ringHost.leaders);
     place.takeKeys(call, this.command);
     if (place.problem === CROSS_SLOT && this.command.blocking.forKey !== undefined) return this.#divide(part);
-    const problem = place.problem ?? (this.hasWaited || this.#parts.length > 1 ? undefined : this.#client.redirect?.());
+    const mayRedirect = this.#mayRedirect && !this.hasWaited && this.#parts.length === 1;
+    const problem = place.problem ?? (mayRedirect ? this.#client.redirect?.() : undefined);
     if (problem !== undefined) return this.end(problemReply(problem, call.db));
     this.#begin(part);
     takeAtLeader(call, this.command, { ringHost, arc: place.arc as number, session: this.#session }, onTaken);

@@ -44,8 +44,8 @@ export class CopyCounts {
   replicasOf(arcs: readonly number[]): number {
     const { classes } = this.#member.ring.topology;
     let least = Number.POSITIVE_INFINITY;
-    for (const index of new Set(arcs.map((arc) => classIndexOf(partitionOfArc(arc, 0) ?? 0)))) {
-      for (const { replicas } of classes[index]?.placements ?? []) {
+    for (const index of new Set(arcs.map(classOfArc))) {
+      for (const { replicas } of (classes[index] ?? classes[0])?.placements ?? []) {
         least = Math.min(least, replicas.filter(({ counted }) => counted).length);
       }
     }
@@ -68,6 +68,8 @@ export class CopyCounts {
   async #waitAt(arc: number, wait: CopyWait): Promise<number> {
     let { known } = wait;
     while (known < wait.wanted && this.#clock.monotonicMs() < wait.deadlineMs && !wait.isCancelled()) {
+      // The staging class is removed by a switch, before which all replicas have confirmed every write.
+      if (classOfArc(arc) >= this.#member.ring.topology.classes.length) return wait.wanted;
       // Ask for at least 2 replicas. A query for only 1 replica would be answered without contacting the leader.
       const outcome = await this.#query(arc, Math.max(known + 1, 2), wait.deadlineMs);
       if (outcome.outcome !== 'answered') {
@@ -88,4 +90,8 @@ export class CopyCounts {
       this.#member.router.run(new CallbackRequest({ arc, body: NO_BYTES, writes: false, level }, endMs, resolve)),
     );
   }
+}
+
+function classOfArc(arc: number): number {
+  return classIndexOf(partitionOfArc(arc, 0) ?? 0);
 }

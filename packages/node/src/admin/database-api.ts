@@ -1,5 +1,7 @@
 /** Implements `torc db`: lists the databases, and changes their layout. The field names are public. */
 import type { Clock } from '@torc/base/ports/clock';
+import { isInPlace, withLayoutRequests } from '@torc/cluster/moves/layout-steps';
+import { ChangeRefusal } from '@torc/cluster/moves/requests';
 import {
   closureOf,
   hasUnshardedClass,
@@ -7,19 +9,23 @@ import {
   layoutOf,
   unshardedDatabases,
 } from '@torc/cluster/topology/database-layout';
+import { layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { classOf, type Bucket } from '@torc/cluster/topology/topology';
 import type { DatabaseReport } from '../databases/database-survey.ts';
 import { storedDatabase } from '../databases/stored-databases.ts';
 import type { DatabaseUse } from '../databases/use-record.ts';
 import type { Member } from '../member.ts';
+import type { TopologyChange } from '../membership/topology-changes.ts';
 import type { TorcNode } from '../node.ts';
+import { sleep } from '../time/sleep.ts';
 import { type Refused, refusing } from './change-results.ts';
 import type { GrowthApi } from './growth-api.ts';
-import { LayoutChange } from './layout-change.ts';
+import { LayoutChange, NotEmpty } from './layout-change.ts';
+import { type LayoutChangeStatus, layoutChangesOf, type MemberSpace, requireRoom } from './layout-requests.ts';
 
 export { LAYOUTS, type Layout } from '@torc/cluster/topology/database-layout';
 export { classIndexOf, indexInClass } from '@torc/cluster/ring/partition-number';
-export { UNSHARDED_CLASS } from '@torc/cluster/topology/topology';
+export { LAYOUT_CHANGE_FORMAT, UNSHARDED_CLASS } from '@torc/cluster/topology/topology';
 
 export interface DatabaseStatus {
   readonly db: number;
@@ -37,6 +43,8 @@ export interface DatabaseStatus {
   readonly leader: string | null;
   /** How sharding would affect the programs that use the database. Null if it is sharded; absent before release 0.3. */
   readonly use?: DatabaseUse | null;
+  /** Present while a change of the layout is unfinished. */
+  readonly change?: LayoutChangeStatus;
 }
 
 /** The part of a member's status that concerns the layout of databases. */
@@ -48,6 +56,10 @@ export interface LayoutStatus {
   /** The key accesses per second of this member's clients, for each database that has any. Absent before 0.3. */
   readonly accesses?: readonly { readonly db: number; readonly perSecond: number }[];
 }
+
+/** How long `setLayout` waits for a change that copies nothing. */
+const IN_PLACE_MS = 3000;
+const POLL_MS = 20;
 
 const BUSY: Refused = { refused: 'unavailable', message: 'another layout change is running: try again' };
 
@@ -69,23 +81,129 @@ export class DatabaseApi {
   }
 
   async list(): Promise<DatabaseStatus[]> {
-    const answers = [...(await this.#member.databases.collect())];
-    const reports = new Map(
-      answers.flatMap(([actor, one]) => (typeof one === 'string' ? [] : [[actor, one] as const])),
-    );
-    return this.#member.ring.topology.buckets.map((bucket) => this.#statusOf(bucket, reports));
+    const [reports, changes] = await Promise.all([this.#reports(), layoutChangesOf(this.#member)]);
+    const { topology } = this.#member.ring;
+    return topology.buckets.map((bucket) => {
+      const change = this.#isPending([bucket.db]) ? changes.get(bucket.db) : undefined;
+      return { ...this.#statusOf(bucket, reports), ...(change && { change }) };
+    });
   }
 
-  /** Resolves to the new list once all members use the layout. */
+  /**
+   * Changes the layout, and resolves to the new list. Empty databases have the layout by then. For the others, the list
+   * may show a change that goes on in the background.
+   */
   setLayout(databases: readonly number[], layout: Layout): Promise<DatabaseStatus[] | Refused> {
     if (this.#isChanging) return Promise.resolve(BUSY);
     this.#isChanging = true;
     return refusing(async () => {
-      await new LayoutChange(this.#member, this.#growth, this.#clock, databases, layout).run();
+      if (!(await this.#changeIfEmpty(databases, layout))) {
+        await this.#request(databases, layout);
+        const { topology } = this.#member.ring;
+        if (layoutRequestsOf(topology).every((one) => isInPlace(topology, one)))
+          await this.#ends(databases, IN_PLACE_MS);
+      }
       return this.list();
     }).finally(() => {
       this.#isChanging = false;
     });
+  }
+
+  /**
+   * Changes the layout while the databases serve, whether or not they are empty. Resolves to `pending` if that has not
+   * finished after `timeoutMs`. The ring then continues it, even without this node.
+   */
+  changeLayout(databases: readonly number[], layout: Layout, timeoutMs: number): Promise<'done' | 'pending' | Refused> {
+    return refusing(async () => {
+      await this.#request(databases, layout);
+      if (!(await this.#ends(databases, timeoutMs))) return 'pending';
+      if (databases.every((db) => layoutOf(this.#member.ring.topology, db) === layout)) return 'done';
+      throw new ChangeRefusal('unavailable', 'the layout change was cancelled by another request');
+    });
+  }
+
+  /** Cancels the changes of databases that still have their old layout, and resolves to the new list. */
+  cancel(databases: readonly number[]): Promise<DatabaseStatus[] | Refused> {
+    return refusing(async () => {
+      const requests = layoutRequestsOf(this.#member.ring.topology).filter(({ db }) => databases.includes(db));
+      if (requests.length === 0) throw new ChangeRefusal('unknown', 'none of these databases is changing its layout');
+      const former = requests.map(({ db }) => ({ db, layout: layoutOf(this.#member.ring.topology, db) }));
+      await this.#edit((now) => {
+        const switched = requests.find(({ db, layout }) => layoutOf(now, db) === layout);
+        if (switched === undefined) return withLayoutRequests(now, former);
+        const undo = `torc db ${switched.layout === 'sharded' ? 'unshard' : 'shard'} ${switched.db}`;
+        throw new ChangeRefusal(
+          'invalid',
+          `database ${switched.db} is ${switched.layout} already: undo that with ${undo}`,
+        );
+      });
+      return this.list();
+    });
+  }
+
+  /** Resolves to false, with the layouts unchanged, if a database has keys or an unfinished change. */
+  async #changeIfEmpty(databases: readonly number[], layout: Layout): Promise<boolean> {
+    const change = (some: readonly number[]): Promise<void> =>
+      new LayoutChange(this.#member, this.#growth, this.#clock, some, layout).run();
+    const changing = this.#lacking(databases, layout);
+    const stored = [...(await this.#reports()).values()].flatMap((report) => report.stored);
+    if (this.#isPending(databases) || stored.some(({ db, keys }) => keys > 0 && changing.includes(db))) {
+      // Reopen the databases that an interrupted change has left closed.
+      await change([]);
+      return false;
+    }
+    try {
+      await change(databases);
+      return true;
+    } catch (error) {
+      if (error instanceof NotEmpty) return false;
+      throw error;
+    }
+  }
+
+  async #request(databases: readonly number[], layout: Layout): Promise<void> {
+    const { layouts, ring } = this.#member;
+    const changing = this.#lacking(databases, layout);
+    if (changing.length === 0 && !this.#isPending(databases)) return;
+    if (changing.length > 0 && layouts.absence !== undefined) throw new ChangeRefusal('unavailable', layouts.absence);
+    if (layout === 'unsharded') requireRoom(ring.topology, changing, await this.#spaces());
+    const requests = databases.map((db) => ({ db, layout }));
+    await this.#edit((now) => withLayoutRequests(now, requests));
+  }
+
+  /** Resolves to whether the changes of these databases have ended in time. */
+  async #ends(databases: readonly number[], timeoutMs: number): Promise<boolean> {
+    const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
+    while (this.#isPending(databases)) {
+      if (this.#member.peers.isClosed || this.#clock.monotonicMs() >= deadlineMs) return false;
+      await sleep(this.#clock, POLL_MS);
+    }
+    return true;
+  }
+
+  #lacking(databases: readonly number[], layout: Layout): number[] {
+    return databases.filter((db) => layoutOf(this.#member.ring.topology, db) !== layout);
+  }
+
+  #isPending(databases: readonly number[]): boolean {
+    return layoutRequestsOf(this.#member.ring.topology).some(({ db }) => databases.includes(db));
+  }
+
+  async #edit(change: TopologyChange): Promise<void> {
+    const refusal = await this.#growth.edit(change);
+    if (refusal !== undefined) throw new ChangeRefusal(refusal.refused, refusal.message);
+  }
+
+  async #reports(): Promise<Map<number, DatabaseReport>> {
+    const answers = [...(await this.#member.databases.collect())];
+    return new Map(answers.flatMap(([actor, one]) => (typeof one === 'string' ? [] : [[actor, one] as const])));
+  }
+
+  async #spaces(): Promise<Map<number, MemberSpace>> {
+    const [stocks, reports] = await Promise.all([this.#member.mover.inquiries.takeStock([]), this.#reports()]);
+    return new Map(
+      [...stocks].map(([actor, stock]) => [actor, { ...stock, databases: reports.get(actor)?.stored ?? [] }]),
+    );
   }
 
   #statusOf({ db, name, placementClass }: Bucket, reports: ReadonlyMap<number, DatabaseReport>): DatabaseStatus {

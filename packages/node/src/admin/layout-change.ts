@@ -48,6 +48,9 @@ const NO_HINTS: Check = ({ hints }) =>
 const NO_STAGED_COPY: Check = ({ hasStagedCopy }) =>
   hasStagedCopy ? 'is receiving a copy of a partition: run torc converge, and try again' : undefined;
 
+/** Thrown if a database has keys. Nothing was changed. */
+export class NotEmpty extends ChangeRefusal {}
+
 export class LayoutChange {
   readonly #member: Member;
   readonly #growth: GrowthApi;
@@ -156,15 +159,9 @@ export class LayoutChange {
 
   #requireEmpty(reports: readonly DatabaseReport[]): void {
     const { topology } = this.#member.ring;
-    // A ring of one member has every key on that member under either layout.
-    if (topology.members.length === 1) return;
     const stored = reports.flatMap((report) => report.stored);
     const used = this.#changing(topology).find((db) => stored.some((one) => one.db === db && one.keys > 0));
-    if (used === undefined) return;
-    throw new ChangeRefusal(
-      'invalid',
-      `database ${used} has keys, and only an empty database can change its layout: choose another one, or empty it with FLUSHDB`,
-    );
+    if (used !== undefined) throw new NotEmpty('invalid', `database ${used} has keys`);
   }
 
   /** Waits until every member reports that it uses this node's current topology, or a newer one, and passes `check`. */

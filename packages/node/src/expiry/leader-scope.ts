@@ -38,6 +38,8 @@ export class LeaderScope implements ExpiryScope {
    */
   #led = new Set<number>();
   #bits = -1;
+  /** The first partition of each database, which changes with its layout. */
+  #layout = '';
 
   constructor(parts: LeaderScopeParts) {
     this.#parts = parts;
@@ -46,10 +48,12 @@ export class LeaderScope implements ExpiryScope {
 
   refresh(): readonly KeyRange[] {
     const { partitions, trusted } = this.#parts.leaders;
-    const before = partitions.bits === this.#bits ? this.#led : new Set();
+    const layout = partitions.databases.map((db) => partitions.at(db, 0)).join();
+    const before = partitions.bits === this.#bits && layout === this.#layout ? this.#led : new Set();
     const led = Array.from(partitions.all(), ({ partition }) => partition).filter((one) => trusted?.canRun(one));
     this.#led = new Set(led);
     this.#bits = partitions.bits;
+    this.#layout = layout;
     return led.filter((partition) => !before.has(partition)).flatMap((partition) => partitions.rangesOf(partition));
   }
 

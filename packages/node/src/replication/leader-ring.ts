@@ -205,6 +205,16 @@ export class LeaderRing {
     return this.#protocol.hasStagedCopy;
   }
 
+  /** Whether the protocol has not been given all placements of the newest topology yet. */
+  get isPlacing(): boolean {
+    return this.#placing.isWaiting;
+  }
+
+  /** See `Placing.freeze`. */
+  freeze(): boolean {
+    return this.trusted !== undefined && this.#placing.freeze(this.trusted);
+  }
+
   get hintCount(): number {
     return this.copies.hinted.count;
   }
@@ -352,11 +362,11 @@ export class LeaderRing {
       renumber();
       this.copies.onSplit();
     };
-    this.#protocol.split.apply(times, renumberAll, this.#parts.clock.monotonicMs());
+    this.#protocol.split.apply(times, renumberAll, this.#parts.clock.monotonicMs(), (one) => this.partitions.has(one));
     this.#regroupHints();
     this.recovery.damage.onSplit();
     this.#observer?.onSplit();
-    this.#parts.probe.reached('doubling: replicas split');
+    this.#parts.probe.reached(times > 0 ? 'doubling: replicas split' : 'layout: partitions reassigned');
   }
 
   #onLayoutChange(): void {

@@ -9,6 +9,7 @@ import { partitionOf } from '@torc/base/position';
 import { arcOf, partitionOfArc, wantedBits } from '@torc/cluster/ring/doubling';
 import { classIndexOf, firstPartitionOf, indexInClass, isUnsharded } from '@torc/cluster/ring/partition-number';
 import { closureOf } from '@torc/cluster/topology/database-layout';
+import { attemptOf, indexesOf, type Switch, type SwitchAttempt } from '@torc/cluster/topology/layout-changes';
 import { standInsOf } from '@torc/cluster/topology/stand-ins';
 import { type Placement, type Topology, UNSHARDED_CLASS } from '@torc/cluster/topology/topology';
 import { bucketAt, databaseOf, type KeyRange, pageBucketOf } from '@torc/storage/key';
@@ -37,6 +38,8 @@ export class Partitions {
   readonly databases: readonly number[];
   /** The buckets of all databases' keys and pages, in ascending order. */
   readonly buckets: readonly number[];
+  /** The running attempt to switch a database's layout, if there is one. */
+  readonly attempt: SwitchAttempt | undefined;
   readonly #arcBits: number;
   /**
    * For each bucket (database), the number of its first partition. Sharded buckets with the same replication settings
@@ -52,6 +55,7 @@ export class Partitions {
     this.bits = topology.partitionBits;
     this.databases = topology.buckets.map(({ db }) => db);
     this.buckets = [...this.databases, ...this.databases.map(pageBucketOf)];
+    this.attempt = attemptOf(topology);
     this.#arcBits = wantedBits(topology);
     this.#topology = topology;
     const closed = closureOf(topology)?.databases ?? [];
@@ -88,7 +92,26 @@ export class Partitions {
   /** Whether the database's layout allows this partition to hold records of the bucket. */
   spans(partition: number, bucket: number): boolean {
     const first = this.#firsts[databaseOf(bucket)];
-    return first !== undefined && (first === partition || !(isUnsharded(first) || isUnsharded(partition)));
+    if (first === undefined || isUnsharded(first)) return first === partition;
+    return classIndexOf(first) === classIndexOf(partition);
+  }
+
+  /** Whether the partition holds a part of the database that the running attempt would switch. */
+  isSwitching(partition: number): boolean {
+    return this.attempt !== undefined && this.spans(partition, this.attempt.db);
+  }
+
+  /** The partitions that hold the database before and after a switch. */
+  involvedIn({ db, to }: Switch): number[] {
+    const from = this.#topology.buckets.find((bucket) => bucket.db === db)?.placementClass ?? to;
+    return [...new Set([from, to])].flatMap((name) =>
+      indexesOf(this.#topology, name, db).flatMap((index) => this.numberAt(name, index) ?? []),
+    );
+  }
+
+  /** False for a partition of the staging class once that has been removed. */
+  has(partition: number): boolean {
+    return this.#placementOf(partition) !== undefined;
   }
 
   /**
@@ -102,10 +125,12 @@ export class Partitions {
 
   /**
    * Returns the partition that contains the hash range with the id `arc`. Returns `undefined` if the range spans
-   * several partitions. That happens if the node that chose the range did not expect the partitions to be split.
+   * several partitions. That happens if the node that chose the range did not expect the partitions to be split. It
+   * also returns `undefined` if the partition no longer exists.
    */
   ofArc(arc: number): number | undefined {
-    return partitionOfArc(arc, this.bits);
+    const partition = partitionOfArc(arc, this.bits);
+    return partition !== undefined && this.has(partition) ? partition : undefined;
   }
 
   /** The partition of the engine key at `start`. */

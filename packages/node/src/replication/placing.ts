@@ -10,8 +10,9 @@ import { DiskError, Refusal } from '@torc/base/errors';
 import type { StoredPartition, Leadership } from '@torc/cluster/leadership';
 import { EMPTY_COPY, OLD_COPY, type Placement } from '@torc/cluster/replication/replica';
 import { NO_TERM } from '@torc/cluster/replication/term';
-import { isUnsharded } from '@torc/cluster/ring/partition-number';
-import { hasUnshardedClass, unshardedDatabases } from '@torc/cluster/topology/database-layout';
+import { classIndexOf } from '@torc/cluster/ring/partition-number';
+import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
+import { lastSwitchOf } from '@torc/cluster/topology/layout-changes';
 import { isUnanimous, type Topology } from '@torc/cluster/topology/topology';
 import { runAside } from '@torc/storage/run-aside';
 import { STATE_STRAY_KEYS } from '@torc/storage/state-names';
@@ -20,11 +21,12 @@ import { type OldRecords, readOldRecords } from './copies/old-records.ts';
 import type { EngineCopies } from './engine-copies.ts';
 import { Partitions } from './partitions.ts';
 import { nonEmptyDatabases, strayDatabases } from './stray-keys.ts';
+import { SwitchRecord } from './switch-record.ts';
 
-export interface PlacingParts extends Needs<'clock' | 'ring' | 'recoveryStatus' | 'engine'> {
-  /** Splits all partitions `times` times, and calls `renumber` once to switch to the new numbering. */
+export interface PlacingParts extends Needs<'clock' | 'probe' | 'ring' | 'recoveryStatus' | 'engine'> {
+  /** Splits all partitions `times` times, which may be 0, and calls `renumber` once to switch to the new numbering. */
   split(times: number, renumber: () => void): void;
-  /** Called after the layout of a database has changed, so that its keys belong to other partitions. */
+  /** Called after the layout of an empty database has changed, so that its keys belong to other partitions. */
   onLayoutChange(): void;
 }
 
@@ -35,6 +37,7 @@ const DRAIN_MS = 500;
 
 export class Placing {
   partitions: Partitions;
+  readonly switches: SwitchRecord;
   readonly #parts: PlacingParts;
   #looked: Topology;
   #placed: Topology | undefined;
@@ -42,7 +45,7 @@ export class Placing {
   #laidOut: Topology | undefined;
   #old: { readonly topology: Topology; readonly records: OldRecords | undefined } | undefined;
   #isReading = false;
-  #doublesAtMs: number | undefined;
+  #renumbersAtMs: number | undefined;
   /**
    * For each partition, the version of the newest replica list handled so far. That list has either been passed to the
    * replication protocol, or is waiting in `#draining` for running commands to finish.
@@ -52,6 +55,7 @@ export class Placing {
 
   constructor(parts: PlacingParts) {
     this.#parts = parts;
+    this.switches = new SwitchRecord(parts.engine);
     this.#looked = parts.ring.topology;
     this.#laidOut = parts.engine.state(STATE_STRAY_KEYS) === 0 ? this.#looked : undefined;
     this.partitions = new Partitions(this.#looked);
@@ -116,6 +120,28 @@ export class Placing {
     }
   }
 
+  /** Durably stops all commands in the partitions of the running attempt. Returns false if that has failed. */
+  freeze(leadership: Leadership): boolean {
+    const { attempt } = this.partitions;
+    if (attempt === undefined || !this.switches.freeze(attempt)) return false;
+    this.#updateFreeze(leadership);
+    return true;
+  }
+
+  #updateFreeze({ maintenance }: Leadership): void {
+    const { partitions } = this;
+    const isFrozen = partitions.attempt !== undefined && this.switches.isFrozenFor(partitions.attempt);
+    const applies = isFrozen && !this.#parts.probe.planted('switch-without-freeze');
+    maintenance.freeze((partition) => applies && partitions.isSwitching(partition));
+  }
+
+  /** Whether the newest topology assigns stored keys to other partitions, so that all terms must end at once. */
+  #mustRenumber(): boolean {
+    const [before, now] = [this.#looked, this.#parts.ring.topology];
+    if (now.partitionBits !== before.partitionBits || now.classes.length < before.classes.length) return true;
+    return lastSwitchOf(now)?.epoch !== lastSwitchOf(before)?.epoch;
+  }
+
   #look(): void {
     const { topology } = this.#parts.ring;
     if (this.#looked === topology) return;
@@ -125,43 +151,43 @@ export class Placing {
       this.partitions = new Partitions(topology);
     };
     const isSameLayout = unshardedDatabases(topology).join() === unshardedDatabases(this.#looked).join();
-    if (doublings === 0) {
+    if (!this.#mustRenumber()) {
       renumber();
       if (!isSameLayout) this.#parts.onLayoutChange();
       return;
     }
-    this.#doublesAtMs = undefined;
+    this.#renumbersAtMs = undefined;
     this.#numbers.clear();
     this.#draining.clear();
     this.#parts.split(doublings, renumber);
   }
 
-  #waitsToDouble(leadership: Leadership): boolean {
-    const { clock, ring } = this.#parts;
-    if (ring.topology.partitionBits === this.partitions.bits) return false;
-    const nowMs = clock.monotonicMs();
-    this.#doublesAtMs ??= nowMs + DRAIN_MS;
-    return !leadership.split.resign(nowMs) && nowMs < this.#doublesAtMs;
+  #waitsToRenumber(leadership: Leadership): boolean {
+    if (!this.#mustRenumber()) return false;
+    const nowMs = this.#parts.clock.monotonicMs();
+    this.#renumbersAtMs ??= nowMs + DRAIN_MS;
+    return !leadership.split.resign(nowMs) && nowMs < this.#renumbersAtMs;
   }
 
   #placeNewest(leadership: Leadership, copies: EngineCopies): void {
     const { clock, ring, recoveryStatus } = this.#parts;
     const { actor, topology } = ring;
     if (this.#placed === topology || recoveryStatus.state !== 'sound' || this.lacksMarks(copies)) return;
-    if (this.#waitsToDouble(leadership)) return;
+    if (this.#waitsToRenumber(leadership)) return;
     this.#look();
     const isFirst = this.#placed === undefined;
     if (isFirst && !this.#hasRead(copies)) return;
-    const hadUnsharded = this.#placed !== undefined && hasUnshardedClass(this.#placed);
+    const knownClasses = this.#placed?.classes.length ?? 0;
     this.#placed = topology;
+    this.#updateFreeze(leadership);
     for (const { partition, placement } of this.partitions.all()) {
       const { number, replicas } = placement;
       if (this.#numbers.get(partition) === number) continue;
       this.#numbers.set(partition, number);
       const nodes = replicas.map((replica) => ({ node: replica.actor, counts: replica.counted }));
       const next = { number, replicas: nodes, isUnanimous: isUnanimous(placement) };
-      // A running ring gains partitions only when its first database becomes unsharded. They begin as in a new ring.
-      if (!isFirst && (hadUnsharded || !isUnsharded(partition))) {
+      // The partitions of a placement class that a running ring gains begin as in a new ring.
+      if (classIndexOf(partition) < knownClasses) {
         const untilMs = this.#draining.get(partition)?.untilMs ?? clock.monotonicMs() + DRAIN_MS;
         this.#draining.set(partition, { placement: next, untilMs });
         continue;
@@ -180,19 +206,25 @@ export class Placing {
     this.#removeStrayKeys(leadership, copies);
   }
 
-  /** Rebuilds the local replicas that may have stray keys (`stray-keys.ts`), and deletes those of other partitions. */
+  /**
+   * Rebuilds the local replicas that may have stray keys (`stray-keys.ts`), and deletes those of other partitions. A
+   * disk that has missed a switch may also lack keys, so all its replicas are rebuilt.
+   */
   #removeStrayKeys(leadership: Leadership, copies: EngineCopies): void {
-    const { engine, ring } = this.#parts;
+    const { engine, probe, ring } = this.#parts;
     const [before, now] = [this.#laidOut, this.#looked];
-    const stray = before === undefined ? nonEmptyDatabases(engine, now) : strayDatabases(engine, before, now);
+    const last = lastSwitchOf(now);
+    const isOutdated = last !== undefined && !this.switches.apply(last) && !probe.planted('switch-keeps-outdated-disk');
+    const stray =
+      before === undefined || isOutdated ? nonEmptyDatabases(engine, now) : strayDatabases(engine, before, now);
     this.#laidOut = now;
-    if (before !== undefined && stray.length === 0) return;
+    if (before !== undefined && stray.length === 0 && !isOutdated) return;
     for (const { partition, placement } of this.partitions.all()) {
-      if (!stray.some((db) => this.partitions.spans(partition, db))) continue;
+      const mayHaveStray = stray.some((db) => this.partitions.spans(partition, db));
       const isOwn = copies.holds(partition) || placement.replicas.some(({ actor }) => actor === ring.actor);
       const hasOther = placement.replicas.some(({ actor, counted }) => counted && actor !== ring.actor);
-      if (!isOwn) copies.drop(partition);
-      else if (hasOther) leadership.maintenance.discard(partition);
+      if (!isOwn && mayHaveStray) copies.drop(partition);
+      else if (isOwn && hasOther && (mayHaveStray || isOutdated)) leadership.maintenance.discard(partition);
     }
     engine.setStatesLater([[STATE_STRAY_KEYS, 0]], (isDurable) => {
       if (!isDurable) this.#laidOut = before;

@@ -1,5 +1,5 @@
 /**
- * A database is empty when its layout changes, but an outdated disk may still have its keys or pages. They are
+ * If a database changes its layout while it is empty, an outdated disk may still have its keys or pages. They are
  * *stray*: their deletion is not in the log of the partitions that they now belong to, so no catch-up would remove
  * them.
  *
@@ -8,6 +8,7 @@
  */
 import { DiskError } from '@torc/base/errors';
 import { layoutOf } from '@torc/cluster/topology/database-layout';
+import { lastSwitchOf } from '@torc/cluster/topology/layout-changes';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Engine } from '@torc/storage/engine';
 import { pageBucketOf } from '@torc/storage/key';
@@ -17,7 +18,10 @@ import { STATE_STRAY_KEYS } from '@torc/storage/state-names';
 export function strayDatabases(engine: Engine, before: Topology, now: Topology): number[] {
   // A ring of one member keeps its keys when the layout changes.
   if (before.members.length === 1 || now.members.length === 1) return [];
-  return nonEmptyDatabases(engine, now).filter((db) => layoutOf(before, db) !== layoutOf(now, db));
+  // So does a switch, after which `SwitchRecord` tells whether the disk is outdated.
+  const last = lastSwitchOf(now);
+  const switched = last?.epoch === lastSwitchOf(before)?.epoch ? undefined : last?.db;
+  return nonEmptyDatabases(engine, now).filter((db) => db !== switched && layoutOf(before, db) !== layoutOf(now, db));
 }
 
 export function nonEmptyDatabases(engine: Engine, { buckets }: Topology): number[] {

@@ -107,6 +107,13 @@ export class Commands {
     return this.held.size > 0 && this.held.has(partition);
   }
 
+  /** Whether a command is in progress in any of the selected partitions. `WAIT` does not count. */
+  hasOpen(isSelected: (partition: number) => boolean): boolean {
+    let isFound = false;
+    this.#open.forEach((request) => (isFound ||= isSelected(request.partition) && !isCopyCount(request)));
+    return isFound;
+  }
+
   nextId(): RequestId {
     this.#count += 1;
     return { node: this.#parts.node, boot: this.#parts.life, count: this.#count };

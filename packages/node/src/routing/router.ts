@@ -33,6 +33,7 @@ import { type CommandsMessage, decodeCommandMessage, type SentEnd } from './comm
 import { Commands, DOUBLED } from './commands.ts';
 import { Forwarding } from './forwarding.ts';
 import type { LeaderAffinity } from '../balancing/leader-affinity.ts';
+import { LayoutPause } from './layout-pause.ts';
 import { LocalCommands } from './local-commands.ts';
 import { Routes } from './routes.ts';
 
@@ -95,6 +96,7 @@ export class Router implements LeaderApi, ReplicationObserver {
   readonly #execution: Execution;
   readonly #forwarding: Forwarding;
   readonly #weakHost: WeakHost;
+  readonly #pause: LayoutPause;
   readonly #callers = new Map<number, Caller>();
   #runner: CommandRunner | undefined;
   readonly #onUnsent = (to: number, counts: readonly number[]): void => this.#commands.unsent(to, counts);
@@ -110,6 +112,7 @@ export class Router implements LeaderApi, ReplicationObserver {
     const onEnd = (end: SentEnd): void => this.#commands.took(node, end);
     this.#parts = parts;
     this.routes = routes;
+    this.#pause = new LayoutPause(clock);
     this.#execution = new Execution({
       ...parts,
       routes,
@@ -203,6 +206,17 @@ export class Router implements LeaderApi, ReplicationObserver {
     return this.#parts.leaders.partitions.admits(partition, db);
   }
 
+  pauseOf(db: number): Promise<undefined> | undefined {
+    this.#pause.update(this.#parts.leaders.partitions);
+    return this.#pause.of(db);
+  }
+
+  /** Whether no command of this node's clients is in progress in the partitions that are about to be switched. */
+  isDrained(): boolean {
+    const { partitions } = this.#parts.leaders;
+    return !this.#commands.hasOpen((partition) => partitions.isSwitching(partition));
+  }
+
   leaderOf(partition: number): number | undefined {
     return this.routes.leaderOf(partition);
   }
@@ -250,6 +264,7 @@ export class Router implements LeaderApi, ReplicationObserver {
   }
 
   onTurnEnd(nowMs: number): void {
+    this.#pause.update(this.#parts.leaders.partitions);
     this.#execution.endTurn(nowMs);
     this.#commands.endTurn(nowMs);
     this.#forwarding.flush(nowMs, this.#onUnsent);

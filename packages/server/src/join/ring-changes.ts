@@ -5,7 +5,9 @@
  *    it.
  * 2. Every change writes the addresses of all members into the topology, so an admitted node needs no member list.
  */
+import { LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import type { ChangeOptions, ChangeRequest, ChangeStatus, Refused } from '@torc/node/admin/change-results';
+import { LAYOUT_CHANGE_FORMAT } from '@torc/node/admin/database-api';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import type { RingView } from '@torc/node/membership/ring-view';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
@@ -127,7 +129,10 @@ export class RingChanges implements MemberChanges {
   }
 
   #tooOld({ node }: ListedMember, release: Release): Refused | undefined {
-    return this.#parts.view.topology.allowsCollections === true ? refusalOfRelease(node, release) : undefined;
+    const { allowsCollections, formatNumber } = this.#parts.view.topology;
+    if (formatNumber >= LAYOUT_CHANGE_FORMAT && release.features?.includes(LAYOUT_CHANGES) !== true)
+      return { refused: 'invalid', message: `${node} runs an older release than this ring needs: upgrade it first` };
+    return allowsCollections === true ? refusalOfRelease(node, release) : undefined;
   }
 
   /** Returns the reason why a new member cannot use this address, if there is one. */

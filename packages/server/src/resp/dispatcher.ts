@@ -150,6 +150,8 @@ export class Dispatcher {
   #forward(command: Command): void {
     this.#forgetWait();
     this.#server.monitors.abandon(this.#call.session);
+    const layoutPause = this.#call.ringHost?.leaders.pauseOf(this.#call.db);
+    if (layoutPause !== undefined) return this.#waitFor(layoutPause, false);
     this.#show(command);
     this.#ring.ask(command);
   }

@@ -25,6 +25,7 @@ export function meddled(real: LeaderApi, actor: number): MeddledLeaders {
     partitionAt: (db, position) => real.partitionAt(db, position),
     arcAt: (db, position) => real.arcAt(db, position),
     admits: (partition, db) => real.admits(partition, db),
+    pauseOf: (db) => real.pauseOf(db),
     leaderOf: (partition) => real.leaderOf(partition),
     // Disable the local fast path, so that every command goes through `run`.
     local: { begin: () => false, end: () => true, cancel: () => {}, readsCopy: false },

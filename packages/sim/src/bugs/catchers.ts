@@ -32,6 +32,7 @@ import { runLeavingMember } from './leaving-member.ts';
 import { runPatchingRing } from './patching-ring.ts';
 import { runPublishingRing } from './publishing-ring.ts';
 import { runReturningFollower } from './returning-follower.ts';
+import { runOutdatedSwitch, runSwitchingRing } from './switching-ring.ts';
 import { runUpgradingRing } from './upgrading-ring.ts';
 import { runHintOfLaggingFollower, runUndoneCommand, runUndoneHint } from './scripted-histories.ts';
 import { runCopyingRing } from './copying-ring.ts';
@@ -261,6 +262,13 @@ const changingLayout: Catcher = {
   run: async (seed, planted) => (await runChangingLayout({ seed, planted, hasFaults: true })).violations,
 };
 
+const switchingRing: Catcher = {
+  name: 'layouts switch under cuts: every replica has every write',
+  cost: 10,
+  run: async (seed, planted) =>
+    (await runSwitchingRing({ seed, planted, members: 3, changes: 6, faults: ['cut'] })).violations,
+};
+
 const hinderedMoves: Catcher = {
   name: 'moves under cuts: one step at a time',
   cost: 10,
@@ -343,6 +351,9 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'doubling-leaves-hints': doublingRing,
   'leader-ignores-database-layout': changingLayout,
   'layout-change-trusts-first-check': changingLayout,
+  'switch-trusts-majority': switchingRing,
+  'switch-without-freeze': switchingRing,
+  'switch-keeps-outdated-disk': { name: 'a disk from before a switch: rebuilt', cost: 10, run: runOutdatedSwitch },
   'transfer-misses-changes': filledReplica,
   'imported-values-not-counted': filledReplica,
   'leader-names-outlive-copy': {

@@ -14,7 +14,7 @@ export interface SmallRing {
 }
 
 type Options = Pick<SimProbeOptions, 'always' | 'planted'> &
-  Pick<ClusterWorldOptions, 'lingersMs' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'> & {
+  Pick<ClusterWorldOptions, 'engineScale' | 'lingersMs' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'> & {
     /** The rack of each member. */
     readonly racks: readonly string[];
     readonly partitionBits: number;

@@ -19,6 +19,7 @@ import { ClusterWorld } from './cluster-world.ts';
 import type { FaultKind } from './fault-plan.ts';
 import { FaultRunner } from './fault-runner.ts';
 import { compactAll, retireForgotten, unhealed } from './healed.ts';
+import { LayoutOperator } from './layout-operator.ts';
 import { judgeMixed } from './mixed-keys.ts';
 import { judgeDisks, type DiskSample } from './on-disks.ts';
 import { drawPlan, type DrawOptions } from './plan-draw.ts';
@@ -139,7 +140,10 @@ export class ClusterRun {
     const clients = plan.workload.clients.map(
       (client) => new ClusterClient(client, shared, this.#random.fork(`client ${client.name}`)),
     );
+    const layouts = new LayoutOperator(world, this.#random.fork('layouts'));
+    if (plan.layoutEveryMs !== undefined) layouts.begin(plan.layoutEveryMs);
     await world.settle(Promise.all([...clients, this.#collections].flatMap((client) => client?.run() ?? [])));
+    await world.settle(layouts.end());
   }
 
   async #heal(): Promise<void> {

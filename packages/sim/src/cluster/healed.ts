@@ -3,6 +3,7 @@
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import { openChanges } from '@torc/cluster/moves/open-changes';
+import { hasStagingClass, layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { memberOf } from '@torc/cluster/topology/topology';
 import type { Member } from '@torc/node/member';
 import { nameOf, recordAt, textOf, type BucketKey } from './buckets.ts';
@@ -33,6 +34,9 @@ export function unhealed(world: ClusterWorld, keys: readonly BucketKey[]): reado
     return behind.size > 0 ? [`followers of ${id} are behind`] : [];
   });
   if (ofNodes.length > 0) return ofNodes;
+  const [request] = layoutRequestsOf(topology);
+  if (request !== undefined) return [`database ${request.db} is not ${request.layout} yet`];
+  if (hasStagingClass(topology)) return ['the staging class remains'];
   const leftOver = world.placements.leftOver();
   if (leftOver.length > 0) return leftOver;
   return keys.flatMap((key) => {

@@ -22,6 +22,7 @@ import type { ReplicaReport } from '@torc/cluster/replication/recovery-plan';
 import { leaverOf, openChanges } from '@torc/cluster/moves/open-changes';
 import { partsOf } from '@torc/cluster/ring/doubling';
 import { classIndexOf } from '@torc/cluster/ring/partition-number';
+import { lastSwitchOf } from '@torc/cluster/topology/layout-changes';
 import { isUnanimous, memberOf, type Placement, type Topology } from '@torc/cluster/topology/topology';
 import { eachRecordNow } from '@torc/node/replication/copies/record-scan';
 import { Partitions } from '@torc/node/replication/partitions';
@@ -74,6 +75,12 @@ export class Placements {
     this.#newest = topology;
     this.#partitions = new Partitions(topology);
     if (doublings > 0) this.#onSplit(before, doublings, isNext);
+    // The switch of a layout ends the term of every leader.
+    if (
+      lastSwitchOf(topology)?.epoch !== lastSwitchOf(previous)?.epoch ||
+      topology.classes.length !== previous.classes.length
+    )
+      for (const { partition } of this.#partitions.all()) this.#movedMs.set(partition, this.#world.nowMs());
     this.#allow(previous, topology);
     for (const [partition, now] of placementsOf(topology)) {
       const last = before.get(partition) ?? now;
@@ -101,10 +108,14 @@ export class Placements {
     const movedMs = this.#movedMs.get(partition);
     if (movedMs === undefined) return 0;
     const { placementClass, index } = this.#partitions.nameOf(partition);
-    const at = ({ classes }: Topology): string =>
-      textOf(classes.find(({ name }) => name === placementClass)?.placements[index] as Placement);
+    const at = ({ classes }: Topology): string | undefined => {
+      const placement = classes.find(({ name }) => name === placementClass)?.placements[index];
+      return placement && textOf(placement);
+    };
     const knows = ({ leaders, ring }: Member): boolean =>
-      leaders.partitions.bits === this.#partitions.bits && at(ring.topology) === at(this.#newest);
+      leaders.partitions.bits === this.#partitions.bits &&
+      leaders.partitions.at(db, 0) === this.#partitions.at(db, 0) &&
+      at(ring.topology) === at(this.#newest);
     const isKnown = this.#world.members().every(({ member }) => !member || knows(member));
     return isKnown && this.#world.nowMs() - movedMs >= SETTLED_MS ? movedMs : undefined;
   }

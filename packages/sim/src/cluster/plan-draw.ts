@@ -43,6 +43,8 @@ export interface DrawOptions {
   readonly changes?: number;
   /** Whether further clients use collections. Default: chosen by the seed. */
   readonly hasCollections?: boolean;
+  /** Whether the layout of database 0 keeps changing. Default: false. */
+  readonly changesLayout?: boolean;
 }
 
 const CLIENTS = 8;
@@ -58,6 +60,11 @@ const FAR_MS = 160;
 const MINUTE_MS = 60_000;
 /** Operations per client in each round of the `trickle` pace. */
 const TRICKLE = 4;
+
+/** Whether a run of this seed by the tools changes layouts even if that was not requested. */
+export function isLayoutSeed(seed: number): boolean {
+  return seed % 4 === 3;
+}
 
 export function drawPlan(options: DrawOptions): ClusterPlan {
   const { seed, operations = OPERATIONS } = options;
@@ -103,7 +110,20 @@ export function drawPlan(options: DrawOptions): ClusterPlan {
   const doubles = faults.some(({ kind }) => isChange(kind)) && random.fork('doubling').chance(0.5);
   const few = doubles ? { partitionBits: shape.partitionBits - 2, partitionsPerMember: 4 } : {};
   const layout = random.fork('layout').chance(0.2) ? { isUnsharded: true } : {};
-  return { format: 1, seed, shape: { ...shape, ...few, ...layout, tombstoneGraceMs, spareAfterMs }, workload, faults };
+  const whole = { ...shape, ...few, ...layout, tombstoneGraceMs, spareAfterMs };
+  return {
+    format: 1,
+    seed,
+    shape: whole,
+    workload,
+    faults,
+    ...(workload.collections ? {} : drawLayoutChanges(random, lastsMs, options)),
+  };
+}
+
+function drawLayoutChanges(random: SimRandom, lastsMs: number, options: DrawOptions): { layoutEveryMs?: number } {
+  if (options.changesLayout !== true) return {};
+  return { layoutEveryMs: Math.ceil(Math.max(300, lastsMs / random.fork('layout pace').pick([10, 30, 60]))) };
 }
 
 function drawCollections(random: SimRandom, each: number, isWanted?: boolean): { collections?: CollectionsPlan } {

@@ -23,6 +23,8 @@ export interface ClusterPlan {
   readonly workload: WorkloadPlan;
   /** The faults to inject, sorted by time. They refer to members by their index in `shape.members`. */
   readonly faults: readonly Fault[];
+  /** The mean interval between requests to change the layout of database 0. Absent if there are none. */
+  readonly layoutEveryMs?: number;
 }
 
 export interface ShapePlan {

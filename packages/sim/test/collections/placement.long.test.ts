@@ -66,7 +66,6 @@ test('pages are sent as tables to a member that has lost its disk, and survive a
 test('an emptied database changes its layout once its pages are freed, even if their ids were forgotten', async (t) => {
   const world = await startRing({ racks: ['r', 'r', 'r', 'r'], partitionBits: 2, buckets: ['default', 'changing'] });
   await fill(world, 1);
-  assert.match(await setLayout(world, 'unsharded'), /database 1 has keys/);
   for (const { running } of world.members) t.mock.method(running.node.collector.garbage, 'add', () => {});
   await askAt(world, memberAt(world, 0), 'SELECT 1', 'FLUSHDB');
   await world.pass(1000);

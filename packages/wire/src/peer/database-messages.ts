@@ -1,4 +1,4 @@
-/** The messages with which a member learns what the others store in each database, and how it is used. */
+/** The messages with which members learn what each database stores and how it is used, and change its layout. */
 import type { Reply, Request } from './envelope.ts';
 
 /** Sent only to nodes that advertise the protocol feature `databases`. */
@@ -41,4 +41,25 @@ export interface UsesMerged extends Reply {
   readonly kind: 'uses-merged';
   /** The record after the merge. Present only if it differs from the one in the request. */
   readonly document?: Uint8Array;
+}
+
+export const SWITCH_STEPS = ['check', 'drain', 'freeze', 'confirm'] as const;
+
+/** Sent only to nodes that advertise the protocol feature `layout-changes`. */
+export interface PrepareSwitch extends Request {
+  readonly kind: 'prepare-switch';
+  readonly step: (typeof SWITCH_STEPS)[number];
+  /** The epoch of the topology that the receiver must use: u53. For `check`, a later one will do. */
+  readonly epoch: number;
+  readonly db: number;
+  /** The placement class to which the database will be assigned. */
+  readonly to: string;
+}
+
+export interface SwitchPrepared extends Reply {
+  readonly kind: 'switch-prepared';
+  /** The reason why the sender has not completed the step, or an empty text. */
+  readonly obstacle: string;
+  /** After `check` and `confirm`: the database's old and new partitions that the sender leads. */
+  readonly led: readonly number[];
 }

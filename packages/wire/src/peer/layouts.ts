@@ -1,5 +1,5 @@
 /** The layout of each kind of message after the common header. See `docs/internals/protocols/peer-messages.md`. */
-import type { StoredDatabase } from './database-messages.ts';
+import { type StoredDatabase, SWITCH_STEPS } from './database-messages.ts';
 import {
   blob,
   checked,
@@ -187,4 +187,6 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   'uses-merged': [125, struct({ ...reply, document: optional(document) })],
   'ask-databases': [74, struct(request)],
   databases: [75, struct({ ...reply, epoch: u53, hints: u53, hasStagedCopy: flag, storeId: u53, stored })],
+  'prepare-switch': [76, struct({ ...request, step: oneOf(SWITCH_STEPS, 'step'), epoch: u53, db: u16, to: code })],
+  'switch-prepared': [77, struct({ ...reply, obstacle: text, led: list(u32, 'switchedPartitions') })],
 };

@@ -23,6 +23,8 @@ interface PeerLimits {
   readonly pageEntries: number;
   /** Maximum number of replicas or partitions listed in one message. */
   readonly replicas: number;
+  /** Maximum number of partitions in the switch of a layout: those of two placement classes. */
+  readonly switchedPartitions: number;
 }
 
 export const PEER_LIMITS: PeerLimits = {
@@ -36,6 +38,7 @@ export const PEER_LIMITS: PeerLimits = {
   openedNodes: 256,
   pageEntries: 4096,
   replicas: 4096,
+  switchedPartitions: 32_768,
 };
 
 export type PeerLimit = keyof PeerLimits;

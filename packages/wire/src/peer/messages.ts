@@ -9,7 +9,14 @@
  * clock to that timestamp. Every request carries its remaining timeout. This is a duration instead of a deadline,
  * because the nodes' clocks differ.
  */
-import type { AskDatabases, Databases, MergeUses, UsesMerged } from './database-messages.ts';
+import type {
+  AskDatabases,
+  Databases,
+  MergeUses,
+  PrepareSwitch,
+  SwitchPrepared,
+  UsesMerged,
+} from './database-messages.ts';
 import type { Reply, Request, Sent } from './envelope.ts';
 import type { LoadMessage } from './load-messages.ts';
 import type { Stock, Survey, Surveyed, TakeStock } from './move-messages.ts';
@@ -327,6 +334,8 @@ export type PeerMessage =
   | UsesMerged
   | AskDatabases
   | Databases
+  | PrepareSwitch
+  | SwitchPrepared
   | AskReport
   | Report
   | Lead

@@ -148,6 +148,20 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     storeId: u53,
     stored: few(fields({ db: u16, keys: u53, pages: u53, bytes: u53 })),
   }),
+  'prepare-switch': fields({
+    kind: only('prepare-switch'),
+    ...request,
+    step: fc.constantFrom('check', 'drain', 'freeze', 'confirm'),
+    epoch: u53,
+    db: u16,
+    to: fc.constantFrom('default', 'unsharded.staging'),
+  }),
+  'switch-prepared': fields({
+    kind: only('switch-prepared'),
+    ...reply,
+    obstacle: fc.constantFrom('', 'is stopping'),
+    led: few(u32),
+  }),
   wait: fields({
     kind: only('wait'),
     stamp: u53,

@@ -121,6 +121,8 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     storeId: 0,
     stored: [{ db: 1, keys: 300, pages: 2, bytes: 65_536 }],
   },
+  'prepare-switch': { kind: 'prepare-switch', ...request, step: 'confirm', epoch: 12, db: 1, to: 'default' },
+  'switch-prepared': { kind: 'switch-prepared', ...reply, obstacle: '', led: [201] },
   wait: {
     kind: 'wait',
     stamp: STAMP,

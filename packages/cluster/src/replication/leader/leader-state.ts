@@ -50,6 +50,8 @@ export class LeaderState {
    * meanwhile.
    */
   isLeaving = false;
+  /** Whether nothing may run or be merged, because a database is about to leave this partition. */
+  isFrozen = false;
   /** Deadline of the hand-over. */
   handOverEndMs = 0;
   successor: number | undefined;
@@ -77,7 +79,7 @@ export class LeaderState {
   }
 
   get runsCommands(): boolean {
-    return this.serves && !this.isHolding && !this.isDraining && !this.isLeaving;
+    return this.serves && !this.isHolding && !this.isDraining && !this.isLeaving && !this.isFrozen;
   }
 
   /** Whether a follower is getting a full copy, and so cannot apply patches. */

@@ -166,6 +166,7 @@ export class Leader {
     replica.copy = { ...copy, at: { term, number: first }, stream: ownStream };
     copies.markPartition(partition, replica.mark);
     const state = new LeaderState(replica, term, first, nowMs);
+    state.isFrozen = this.#context.isFrozen(partition);
     this.#states.add(state);
     this.byPartition.set(partition, state);
     replica.role = { kind: 'leader', state };

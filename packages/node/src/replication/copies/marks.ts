@@ -102,12 +102,13 @@ export class Marks {
    * child.
    *
    * State that was stored when the ring had more partitions than it has now is removed. Such state exists only if
-   * `--salvage` has discarded a newer topology, and the node then trusts none of its replicas anyway.
+   * `--salvage` has discarded a newer topology, and the node then trusts none of its replicas anyway. The state of a
+   * placement class that no longer exists is removed too.
    */
   split(): void {
     const partitions = this.#partitions();
     const { bits } = partitions;
-    const isOutdated = (name: PartitionName): boolean => name.bits !== partitions.bitsOf(name.placementClass);
+    const isOutdated = (name: PartitionName): boolean => partitions.numberOf(name) === undefined;
     for (const held of [...this.#held.values()].filter(({ name }) => isOutdated(name))) {
       const { mark, sinceBatch, stream } = held;
       for (const name of this.#unmarkedParts(held.name, bits)) {
@@ -305,7 +306,8 @@ export class Marks {
    * damaged block is dropped.
    */
   #unmarkedParts(whole: PartitionName, bits: number): PartitionName[] {
-    const indexes = bits > whole.bits ? partsOf(whole.index, bits - whole.bits) : [];
+    const exists = this.#partitions().numberAt(whole.placementClass, 0) !== undefined;
+    const indexes = exists && bits > whole.bits ? partsOf(whole.index, bits - whole.bits) : [];
     const parts = indexes.map((index) => ({ ...whole, bits, index }));
     return parts.filter((name) => !this.#held.has(nameText(name)) && !this.#dropped.has(nameText(name)));
   }

@@ -20,6 +20,7 @@ import { bucketRange, overlap } from '../../store/ranges.ts';
 import { LEADER_BUCKET } from '../copies/mark-records.ts';
 import type { EngineCopies } from '../engine-copies.ts';
 import type { Partitions } from '../partitions.ts';
+import type { Placing } from '../placing.ts';
 
 /** Interval for checking the manifest for damage that a compaction or the scrubber has recorded. */
 const LOOK_MS = 250;
@@ -27,6 +28,7 @@ const LOOK_MS = 250;
 export interface DamageCareParts {
   readonly node: NodeParts;
   readonly copies: EngineCopies;
+  readonly placing: Pick<Placing, 'switches'>;
   partitions(): Partitions;
   leadership(): Leadership | undefined;
 }
@@ -88,6 +90,7 @@ export class DamageCare {
       // The damaged block may hold records of this node's replication state. If so, write their current values again
       // before the block is dropped. Otherwise older versions of those records, in other blocks, would become visible.
       if (ranges.some((range) => overlap(range, bucketRange(LEADER_BUCKET)))) copies.rewriteMarks();
+      this.#parts.placing.switches.spoil();
       if (!copies.commit()) return;
       recordStore.raiseLineageFloor();
       await giveUpDamage(engine, (range) => ranges.includes(range));

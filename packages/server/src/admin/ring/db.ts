@@ -32,30 +32,35 @@ export const torcDb: AdminContainer = {
         'Discards the recorded uses that sharding would affect, in databases such as 3 or 1-15, and returns all databases as JSON.',
       syntax: 'databases',
       comesAfterAll: true,
-      begin: clearUses,
+      begin: (call) => withDatabases(call, (databases) => clearUses(call, databases)),
       run: ({ reply, result }) => (result as Render)(reply),
     },
     layout: {
-      summary: 'Changes the layout of empty databases, such as 3 or 1-15, and returns all databases as JSON.',
+      summary: 'Starts to change the layout of databases, such as 3 or 1-15, and returns all databases as JSON.',
       syntax: 'databases <SHARDED | UNSHARDED>',
       run: ({ reply }) => reply.error(RING_ONLY),
       async onRing(call, ring) {
         const layout = LAYOUTS.find((word) => call.isWord(3, word));
         if (layout === undefined) return answerError(SYNTAX_ERROR);
-        try {
-          return answerOf(await ring.databases.setLayout(parseDatabaseList(call.text(2, MAX_CHARS)), layout));
-        } catch (error) {
-          if (!(error instanceof PeerListError)) throw error;
-          return answerError(`ERR ${error.message}`);
-        }
+        return withDatabases(call, async (databases) => answerOf(await ring.databases.setLayout(databases, layout)));
       },
+    },
+    cancel: {
+      since: '0.3.0',
+      summary: 'Cancels the layout changes of databases, such as 3 or 1-15, and returns all databases as JSON.',
+      syntax: 'databases',
+      run: ({ reply }) => reply.error(RING_ONLY),
+      onRing: (call, ring) =>
+        withDatabases(call, async (databases) => answerOf(await ring.databases.cancel(databases))),
     },
   },
 };
 
-async function clearUses(call: AdminCall): Promise<Render> {
-  const { node, ringHost } = call;
-  const { member, uses } = node;
+/** Passes the call's list of databases to `work`, or answers with an error if it is invalid. */
+async function withDatabases(
+  call: AdminCall,
+  work: (databases: readonly number[]) => Promise<Render>,
+): Promise<Render> {
   let databases: readonly number[];
   try {
     databases = parseDatabaseList(call.text(2, MAX_CHARS));
@@ -63,6 +68,11 @@ async function clearUses(call: AdminCall): Promise<Render> {
     if (!(error instanceof PeerListError)) throw error;
     return answerError(`ERR ${error.message}`);
   }
+  return work(databases);
+}
+
+async function clearUses({ node, ringHost }: AdminCall, databases: readonly number[]): Promise<Render> {
+  const { member, uses } = node;
   // The clearing must be dated after the entries of members whose clocks are ahead.
   await member?.uses.exchangeWithAll();
   await uses.clear(databases);

@@ -1,0 +1,206 @@
+/**
+ * Computes the steps by which a database with data changes its layout (`docs/internals/databases.md`). Like the steps
+ * of moves they are a function of the topology, so any voter can continue another's work.
+ *
+ * ```
+ *   same replicas:   old class ───────────────────switch──────────────────▶ new class
+ *   otherwise:       old class ──switch──▶ staging class, which moves ──switch──▶ new class
+ * ```
+ *
+ * 1. A switch requires that, at every position, the old and the new partition have the same complete replicas.
+ * 2. A switch is the edit that directly follows the start of its attempt, so the members' reports describe the
+ *    placements that it replaces.
+ * 3. A switch, and the removal of the staging class, give every partition a placement number above all earlier ones. No
+ *    append that was built under the old assignment of keys is accepted under the new one.
+ */
+import { assert } from '@torc/base/assert';
+import { closureOf, layoutOf } from '../topology/database-layout.ts';
+import { edited } from '../topology/edits.ts';
+import {
+  attemptOf,
+  classOfDatabase,
+  hasStagingClass,
+  indexesOf,
+  layoutLabels,
+  type LayoutRequest,
+  layoutRequestsOf,
+  STAGING_CLASS,
+  type Switch,
+} from '../topology/layout-changes.ts';
+import {
+  classOf,
+  LAYOUT_CHANGE_FORMAT,
+  type PlacedClass,
+  type Placement,
+  type Topology,
+  TopologyError,
+  UNSHARDED_CLASS,
+} from '../topology/topology.ts';
+import { withUnshardedClass } from './unsharded-class.ts';
+
+/**
+ * - `switch`: attempt this switch.
+ * - `stage`: add the staging class for this database. Every member must have the current topology first, so that none
+ *   mistakes the class for an earlier one of the same name.
+ * - `edit`: propose this topology.
+ */
+export type LayoutStep =
+  | ({ readonly kind: 'switch' | 'stage' } & Switch)
+  | { readonly kind: 'edit'; readonly next: Topology };
+
+export interface LayoutProgress {
+  /** The number of hash ranges whose replicas are already those of the requested layout. */
+  readonly placed: number;
+  readonly partitions: number;
+}
+
+/**
+ * Returns the next topology, in which these requests replace any earlier ones for their databases, or `undefined` if
+ * nothing would change. A request for the layout that a database already has cancels its change.
+ */
+export function withLayoutRequests(topology: Topology, wanted: readonly LayoutRequest[]): Topology | undefined {
+  const earlier = layoutRequestsOf(topology);
+  const all = [...new Map([...earlier, ...wanted].map((request) => [request.db, request])).values()];
+  const requests = all.filter((request) => finalClassOf(topology, request) !== classOfDatabase(topology, request.db));
+  if (JSON.stringify(requests) === JSON.stringify(earlier)) return undefined;
+  const base = withUnshardedClass(topology);
+  const missing = requests.find(({ db }) => classOf(base, UNSHARDED_CLASS).placements[db] === undefined);
+  if (missing !== undefined) throw new TopologyError(`database ${missing.db} cannot be unsharded`);
+  const formatNumber = Math.max(base.formatNumber, LAYOUT_CHANGE_FORMAT);
+  return edited(base, { formatNumber, allowsCollections: true, labels: layoutLabels(base, { requests }) });
+}
+
+/** Returns the request that is being carried out. The others wait for it. */
+export function currentRequest(topology: Topology): LayoutRequest | undefined {
+  const requests = layoutRequestsOf(topology);
+  return requests.find(({ db }) => classOfDatabase(topology, db) === STAGING_CLASS) ?? requests[0];
+}
+
+/** Returns `undefined` if there is nothing to do, or if the change waits for replicas to move or to be rebuilt. */
+export function nextLayoutStep(topology: Topology): LayoutStep | undefined {
+  if (closureOf(topology) !== undefined || attemptOf(topology) !== undefined) return undefined;
+  const request = currentRequest(topology);
+  if (request === undefined) {
+    if (!hasStagingClass(topology)) return undefined;
+    return { kind: 'edit', next: edited(topology, { classes: renumbered(topology).slice(0, -1) }) };
+  }
+  const { db } = request;
+  const [from, to] = [classOfDatabase(topology, db), finalClassOf(topology, request)];
+  if (from === to) return { kind: 'edit', next: withLayoutRequests(topology, []) as Topology };
+  if (maySwitch(topology, { db, to })) return { kind: 'switch', db, to };
+  if (from === STAGING_CLASS) return aimStaging(topology, db, to);
+  if (hasStagingClass(topology)) {
+    const staging = { db, to: STAGING_CLASS };
+    return maySwitch(topology, staging) ? { kind: 'switch', ...staging } : aimStaging(topology, db, from);
+  }
+  const targets = homesOf(topology, to, db);
+  if (homesOf(topology, from, db).every((home, index) => isSameSet(home, targets[index] ?? []))) return undefined;
+  return placementsOf(topology, from, db).every(isComplete) ? { kind: 'stage', db, to: from } : undefined;
+}
+
+/** Returns the next topology, with an empty staging class on the database's current replicas. */
+export function withStagingClass(topology: Topology, db: number): Topology {
+  const from = classOfDatabase(topology, db);
+  const { copies, copiesByDc } = classOf(topology, from);
+  const number = nextPlacementNumber(topology);
+  const placements = placementsOf(topology, from, db).map(({ replicas }) => ({ number, replicas }));
+  const staging = { name: STAGING_CLASS, copies, copiesByDc, placements, homes: homesOf(topology, from, db) };
+  return edited(topology, { classes: [...topology.classes, staging] });
+}
+
+/** Returns the next topology, which pauses the database. */
+export function withAttempt(topology: Topology, { db, to }: Switch): Topology {
+  return edited(topology, { labels: layoutLabels(topology, { attempt: { epoch: topology.epoch + 1, db, to } }) });
+}
+
+/** Returns the next topology, in which the database continues under its old layout. */
+export function withoutAttempt(topology: Topology): Topology {
+  return edited(topology, { labels: layoutLabels(topology, { attempt: undefined }) });
+}
+
+/** Returns the next topology, which completes the running attempt. */
+export function withSwitch(topology: Topology): Topology {
+  const attempt = attemptOf(topology);
+  assert(attempt?.epoch === topology.epoch, 'a switch directly follows the start of its attempt');
+  assert(maySwitch(topology, attempt), 'a switch moves no record');
+  const { db, to } = attempt;
+  const isLast = to !== STAGING_CLASS;
+  const requests = layoutRequestsOf(topology).filter((request) => request.db !== db || !isLast);
+  return edited(topology, {
+    buckets: topology.buckets.map((bucket) => (bucket.db === db ? { ...bucket, placementClass: to } : bucket)),
+    classes: renumbered(topology).filter(({ name }) => name !== STAGING_CLASS || !isLast),
+    labels: layoutLabels(topology, { requests, attempt: undefined, lastSwitch: attempt }),
+  });
+}
+
+export function progressOf(topology: Topology, request: LayoutRequest): LayoutProgress {
+  const matches = matchesOf(topology, { db: request.db, to: finalClassOf(topology, request) });
+  return { placed: matches.filter(Boolean).length, partitions: matches.length };
+}
+
+/** Whether the database can change its layout without copying anything. */
+export function isInPlace(topology: Topology, request: LayoutRequest): boolean {
+  return maySwitch(topology, { db: request.db, to: finalClassOf(topology, request) });
+}
+
+function finalClassOf(topology: Topology, { db, layout }: LayoutRequest): string {
+  const now = classOfDatabase(topology, db);
+  if (now !== STAGING_CLASS && layoutOf(topology, db) === layout) return now;
+  return layout === 'unsharded' ? UNSHARDED_CLASS : (topology.classes[0]?.name ?? '');
+}
+
+function maySwitch(topology: Topology, change: Switch): boolean {
+  return matchesOf(topology, change).every(Boolean);
+}
+
+/** For each hash range, whether the old and the new partition have the same complete replicas. */
+function matchesOf(topology: Topology, { db, to }: Switch): boolean[] {
+  const targets = placementsOf(topology, to, db);
+  const actorsOf = ({ replicas }: Placement): number[] => replicas.map(({ actor }) => actor);
+  return placementsOf(topology, classOfDatabase(topology, db), db).map((source, index) => {
+    const target = targets[index] as Placement;
+    return isComplete(source) && isComplete(target) && isSameSet(actorsOf(source), actorsOf(target));
+  });
+}
+
+/** Makes the staging partitions move to the homes of another class, unless they do already. */
+function aimStaging(topology: Topology, db: number, placementClass: string): LayoutStep | undefined {
+  const homes = homesOf(topology, placementClass, db);
+  if (JSON.stringify(homes) === JSON.stringify(classOf(topology, STAGING_CLASS).homes)) return undefined;
+  const classes = topology.classes.map((placed) => (placed.name === STAGING_CLASS ? { ...placed, homes } : placed));
+  return { kind: 'edit', next: edited(topology, { classes }) };
+}
+
+function placementsOf(topology: Topology, placementClass: string, db: number): Placement[] {
+  return byRange(topology, placementClass, db, classOf(topology, placementClass).placements);
+}
+
+function homesOf(topology: Topology, placementClass: string, db: number): (readonly number[])[] {
+  return byRange(topology, placementClass, db, classOf(topology, placementClass).homes ?? []);
+}
+
+/** Converts a list with one item for each partition of a class into one with an item for each hash range. */
+function byRange<T>(topology: Topology, placementClass: string, db: number, items: readonly T[]): T[] {
+  const isWhole = placementClass === UNSHARDED_CLASS;
+  return indexesOf(topology, STAGING_CLASS, db).map((index) => items[isWhole ? db : index] as T);
+}
+
+function renumbered(topology: Topology): PlacedClass[] {
+  const number = nextPlacementNumber(topology);
+  return topology.classes.map((placed) => ({
+    ...placed,
+    placements: placed.placements.map((placement) => (placement.number === 0 ? placement : { ...placement, number })),
+  }));
+}
+
+function nextPlacementNumber({ classes }: Topology): number {
+  return classes.flatMap(({ placements }) => placements).reduce((most, { number }) => Math.max(most, number), 0) + 1;
+}
+
+function isComplete({ replicas }: Placement): boolean {
+  return replicas.length > 0 && replicas.every((one) => one.counted && !one.rebuilding && one.survivor !== true);
+}
+
+function isSameSet(a: readonly number[], b: readonly number[]): boolean {
+  return a.length === b.length && a.every((actor) => b.includes(actor));
+}

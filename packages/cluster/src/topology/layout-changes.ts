@@ -1,0 +1,107 @@
+/**
+ * The state of the layout changes of databases with data, which the topology keeps in three labels
+ * (`docs/internals/databases.md`). A change consists of one or two *switches*. A switch assigns a database to another
+ * placement class whose partitions have the same replicas, so it moves no record.
+ */
+import { type Layout, LAYOUTS, layoutOf } from './database-layout.ts';
+import { labelOf } from './labels.ts';
+import { type Label, partitionCountOf, type Topology, TopologyError, UNSHARDED_CLASS } from './topology.ts';
+
+/**
+ * The placement class that holds one database while its replicas move between the two layouts. It exists only
+ * meanwhile. Its name sorts last, so that no other partition's number changes when it is added or removed.
+ */
+export const STAGING_CLASS = 'unsharded.staging';
+
+const REQUESTS = 'layout-requests';
+const ATTEMPT = 'layout-attempt';
+const LAST_SWITCH = 'layout-switched';
+
+export interface LayoutRequest {
+  readonly db: number;
+  readonly layout: Layout;
+}
+
+export interface Switch {
+  readonly db: number;
+  /** The placement class to which the database is assigned. */
+  readonly to: string;
+}
+
+export interface SwitchAttempt extends Switch {
+  /** The epoch at which the attempt began, which identifies it. Only the very next epoch may complete it. */
+  readonly epoch: number;
+}
+
+export interface LayoutState {
+  /** The unfinished changes, in the order in which they are carried out. */
+  readonly requests: readonly LayoutRequest[];
+  /** The running attempt, during which the database is paused. */
+  readonly attempt: SwitchAttempt | undefined;
+  /** The last attempt that succeeded. */
+  readonly lastSwitch: SwitchAttempt | undefined;
+}
+
+export function layoutRequestsOf(topology: Topology): LayoutRequest[] {
+  return (labelOf(topology, REQUESTS)?.split(' ') ?? []).map((text) => {
+    const [db, layout] = text.split('=');
+    return { db: Number(db), layout: LAYOUTS.find((one) => one === layout) ?? 'sharded' };
+  });
+}
+
+export function attemptOf(topology: Topology): SwitchAttempt | undefined {
+  return parseAttempt(labelOf(topology, ATTEMPT));
+}
+
+export function lastSwitchOf(topology: Topology): SwitchAttempt | undefined {
+  return parseAttempt(labelOf(topology, LAST_SWITCH));
+}
+
+/** Whether the database is unsharded, and a change to sharded has been requested. */
+export function isAboutToShard(topology: Topology, db: number): boolean {
+  const isWanted = layoutRequestsOf(topology).some((one) => one.db === db && one.layout === 'sharded');
+  return isWanted && layoutOf(topology, db) === 'unsharded';
+}
+
+export function hasStagingClass({ classes }: Topology): boolean {
+  return classes.at(-1)?.name === STAGING_CLASS;
+}
+
+/** Returns the topology's labels with these parts of the state replaced. */
+export function layoutLabels(topology: Topology, change: Partial<LayoutState>): Label[] {
+  const { requests, attempt, lastSwitch }: LayoutState = {
+    requests: layoutRequestsOf(topology),
+    attempt: attemptOf(topology),
+    lastSwitch: lastSwitchOf(topology),
+    ...change,
+  };
+  const own = [
+    { key: REQUESTS, value: requests.map(({ db, layout }) => `${db}=${layout}`).join(' ') },
+    { key: ATTEMPT, value: attemptText(attempt) },
+    { key: LAST_SWITCH, value: attemptText(lastSwitch) },
+  ];
+  const others = (topology.labels ?? []).filter(({ key }) => !own.some((label) => label.key === key));
+  return [...others, ...own.filter(({ value }) => value !== '')].sort((a, b) => (a.key < b.key ? -1 : 1));
+}
+
+export function classOfDatabase({ buckets }: Topology, db: number): string {
+  const bucket = buckets.find((one) => one.db === db);
+  if (bucket === undefined) throw new TopologyError(`there is no database ${db}`);
+  return bucket.placementClass;
+}
+
+/** Returns the indexes of the partitions that hold the database if it belongs to this placement class. */
+export function indexesOf(topology: Topology, placementClass: string, db: number): number[] {
+  if (placementClass === UNSHARDED_CLASS) return [db];
+  return Array.from({ length: partitionCountOf(topology, placementClass) }, (_, index) => index);
+}
+
+function parseAttempt(text: string | undefined): SwitchAttempt | undefined {
+  if (text === undefined) return undefined;
+  const [epoch, db, to = ''] = text.split(' ');
+  return { epoch: Number(epoch), db: Number(db), to };
+}
+
+function attemptText(attempt: SwitchAttempt | undefined): string {
+  return attempt === undefined ? '' : `${attempt.epoch} ${attempt.db} ${attempt.to}`;
+}

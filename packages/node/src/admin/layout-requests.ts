@@ -1,0 +1,84 @@
+/** Checks requests to change the layout of databases with data, and reports the progress of such changes. */
+import { reserveBytes } from '@torc/cluster/moves/change-plan';
+import { currentRequest, nextLayoutStep, progressOf } from '@torc/cluster/moves/layout-steps';
+import { ChangeRefusal } from '@torc/cluster/moves/requests';
+import { withUnshardedClass } from '@torc/cluster/moves/unsharded-class';
+import { closureOf, type Layout } from '@torc/cluster/topology/database-layout';
+import { classOfDatabase, layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { classOf, type Topology, UNSHARDED_CLASS } from '@torc/cluster/topology/topology';
+import type { Member } from '../member.ts';
+
+const MIB = 1024 * 1024;
+
+/** The field names are public. */
+export interface LayoutChangeStatus {
+  /** The requested layout. */
+  readonly layout: Layout;
+  /** Of the database's `partitions` hash ranges, `placed` are on the members that the requested layout needs. */
+  readonly placed: number;
+  readonly partitions: number;
+  /** The reason why the change cannot take its next step, if one is known. */
+  readonly obstacle: string | null;
+}
+
+/** Returns the unfinished changes, by database. */
+export async function layoutChangesOf({ layouts, ring }: Member): Promise<Map<number, LayoutChangeStatus>> {
+  const { topology } = ring;
+  const current = currentRequest(topology);
+  if (current === undefined) return new Map();
+  const step = nextLayoutStep(topology);
+  const obstacle =
+    closureOf(topology) !== undefined
+      ? 'an interrupted change has left databases closed: repeat that command'
+      : (layouts.absence ?? (step === undefined || step.kind === 'edit' ? undefined : await layouts.check(step)));
+  return new Map(
+    layoutRequestsOf(topology).map((request) => [
+      request.db,
+      {
+        layout: request.layout,
+        ...progressOf(topology, request),
+        obstacle: request.db === current.db ? (obstacle ?? null) : `database ${current.db} changes first`,
+      },
+    ]),
+  );
+}
+
+/** The disk of one member. */
+export interface MemberSpace {
+  readonly storedBytes: number;
+  readonly freeBytes: number;
+  /** The part of `storedBytes` in each database. */
+  readonly databases: readonly { readonly db: number; readonly bytes: number }[];
+}
+
+/**
+ * Throws a `ChangeRefusal` unless every member would keep its reserve of free space after it has received a whole copy
+ * of those databases for whose unsharded partition it is planned. `spaces` is keyed by numeric node id.
+ */
+export function requireRoom(
+  topology: Topology,
+  databases: readonly number[],
+  spaces: ReadonlyMap<number, MemberSpace>,
+): void {
+  const { homes = [] } = classOf(withUnshardedClass(topology), UNSHARDED_CLASS);
+  const bytesIn = (space: MemberSpace, db: number): number => space.databases.find((one) => one.db === db)?.bytes ?? 0;
+  for (const { actor, id } of topology.members) {
+    const space = spaces.get(actor);
+    if (space === undefined) continue;
+    let neededBytes = 0;
+    for (const db of databases.filter((one) => homes[one]?.includes(actor))) {
+      const { placements } = classOf(topology, classOfDatabase(topology, db));
+      if (placements.every(({ replicas }) => replicas.some((replica) => replica.actor === actor))) continue;
+      const copies = placements.reduce((sum, { replicas }) => sum + replicas.length, 0) / placements.length;
+      const allBytes = [...spaces.values()].reduce((sum, other) => sum + bytesIn(other, db), 0);
+      neededBytes += Math.max(0, allBytes / copies - bytesIn(space, db));
+    }
+    const requiredBytes = neededBytes + reserveBytes(space.storedBytes + neededBytes);
+    if (neededBytes === 0 || space.freeBytes >= requiredBytes) continue;
+    const [required, free] = [Math.ceil(requiredBytes / MIB), Math.floor(space.freeBytes / MIB)];
+    throw new ChangeRefusal(
+      'room',
+      `an unsharded database must fit on each of its nodes, and ${id} would need ${required} MiB of free space, but has ${free} MiB: delete data, or enlarge its disk`,
+    );
+  }
+}

@@ -1,0 +1,27 @@
+/** Databases with data change their layout while they serve. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runOutdatedSwitch, runSwitchingRing, SWITCH_FAULTS } from '../../src/bugs/switching-ring.ts';
+
+for (const members of [3, 5]) {
+  test(`on ${members} members, no command fails or waits for a second`, async () => {
+    const { acknowledgedWrites, violations } = await runSwitchingRing({ seed: 1, members, changes: 2, faults: [] });
+    assert.deepEqual(violations, []);
+    assert.ok(acknowledgedWrites >= 50, `only ${acknowledgedWrites} writes were acknowledged`);
+  });
+
+  test(`on ${members} members, faults during attempts lose no write`, async () => {
+    const { attemptsGivenUp, violations } = await runSwitchingRing({
+      seed: 1,
+      members,
+      changes: members === 3 ? 12 : 4,
+      faults: SWITCH_FAULTS,
+    });
+    assert.deepEqual(violations, []);
+    assert.ok(attemptsGivenUp > 0);
+  });
+}
+
+test('a member that starts on a disk from before a switch gets the writes that it lacks', async () => {
+  assert.deepEqual(await runOutdatedSwitch(1), []);
+});
