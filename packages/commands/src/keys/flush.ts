@@ -11,7 +11,6 @@ import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
 import { answerError, REJECTION_CODES, type Render } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { outcomeReply } from '../routing/outcome-reply.ts';
 import { isError, lineOf } from '../routing/reply-parts.ts';
 import type { Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
@@ -64,9 +63,6 @@ const INCOMPLETE = 'some keys may not have been deleted: flush again';
 
 const TOO_LARGE = `ERR inside a transaction or script, FLUSHDB may write at most ${MAX_CHANGE_BYTES} bytes: run it by itself; nothing was deleted`;
 
-/** Matches a leader's reply if a change of the ring has interrupted its flush, or if it runs an earlier release. */
-const LEADER_CANNOT_FLUSH = /^(UNAVAILABLE|ERR malformed forwarded command)/;
-
 function allDatabases({ node }: Call): number[] {
   return node.buckets.map(({ db }) => db);
 }
@@ -116,14 +112,9 @@ async function flushThere(call: Call, ringHost: RingAccess, dbs: readonly number
 async function flushBucket(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {
   // The leader's deletes belong to no request, so it cannot apply other consistency levels to them.
   const needsMajority = call.session.writeLevel === 'quorum' || call.session.writeLevel === 'strict';
-  const outcome = needsMajority ? await askLeader(call, ringHost, db, 'FLUSHDB') : undefined;
-  if (outcome === undefined || outcome.outcome === 'rejected') return flushKeyByKey(call, ringHost, db);
-  const reply = outcomeReply(outcome);
-  if (!isError(reply)) return undefined;
-  const problem = lineOf(reply);
-  return outcome.outcome === 'answered' && LEADER_CANNOT_FLUSH.test(problem)
-    ? flushKeyByKey(call, ringHost, db)
-    : problem;
+  const reply = needsMajority ? await askLeader(call, ringHost, db, 'FLUSHDB') : undefined;
+  if (reply === undefined) return flushKeyByKey(call, ringHost, db);
+  return isError(reply) ? lineOf(reply) : undefined;
 }
 
 async function flushKeyByKey(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {

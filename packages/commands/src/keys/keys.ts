@@ -5,8 +5,6 @@ import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call } from '../call.ts';
 import type { Render } from '../render.ts';
-import { outcomeReply } from '../routing/outcome-reply.ts';
-import { isError } from '../routing/reply-parts.ts';
 import { keyScope } from '../routing/scan-scope.ts';
 import type { Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
@@ -88,9 +86,8 @@ const dbsize: Row = {
   async onRing(call, _ring, ringHost) {
     const { db } = call;
     const isInScope = keyScope(ringHost, db)?.(0) ?? true;
-    const outcome = isInScope ? await askLeader(call, ringHost, db, 'DBSIZE') : undefined;
-    const reply = outcome && outcomeReply(outcome);
-    return reply === undefined || isError(reply) ? countByScan(call) : (into) => into.raw(reply);
+    const reply = isInScope ? await askLeader(call, ringHost, db, 'DBSIZE') : undefined;
+    return reply === undefined ? countByScan(call) : (into) => into.raw(reply);
   },
 };
 

@@ -13,12 +13,17 @@ import type { Render } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { wholeDatabaseBody } from '../routing/body.ts';
 import { noteWholeDatabaseUse } from '../routing/multi-slot-use.ts';
+import { outcomeReply } from '../routing/outcome-reply.ts';
+import { isError, lineOf } from '../routing/reply-parts.ts';
 import { sendAll } from '../routing/send.ts';
 import { hasOneLeader, isUnshardedDatabase, unroutable } from '../routing/shared-arc.ts';
 import { runSteps, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 
 const NO_NAME = new Uint8Array(0);
+
+/** Matches a leader's reply if a change of the ring has interrupted the command, or if it runs an earlier release. */
+const LEADER_CANNOT_RUN = /^(UNAVAILABLE|ERR malformed forwarded command)/;
 
 /** A key that stands for its whole database, so that the command is routed and waits like one with keys. */
 export function placeOf(db: number): EngineKey {
@@ -65,17 +70,28 @@ export function requireWholeDatabase(call: Call): void {
     throw new CommandAborted(unroutable(ringHost.leaders, db));
 }
 
-/** Runs DBSIZE or FLUSHDB at the leader of an unsharded database. Resolves to `undefined` if that is not possible. */
+/**
+ * Runs DBSIZE or FLUSHDB at the leader of an unsharded database, and resolves to the reply. Resolves to `undefined` if
+ * the caller must visit the keys instead, as it does in a sharded database, which can also work without a leader.
+ */
 export function askLeader(
   call: Call,
   ringHost: RingAccess,
   db: number,
   name: 'DBSIZE' | 'FLUSHDB',
-): Promise<RequestOutcome | undefined> {
+): Promise<Uint8Array | undefined> {
   const arc = ringHost.leaders.arcAt(db, 0);
   if (arc === undefined || !hasOneLeader(call, db)) return Promise.resolve(undefined);
   const request = { arc, body: wholeDatabaseBody(argsFrom([name]), db) };
   return new Promise((resolve) => {
-    sendAll(call, ringHost, [request], { writes: name === 'FLUSHDB' }, ([outcome]) => resolve(outcome));
+    sendAll(call, ringHost, [request], { writes: name === 'FLUSHDB' }, ([outcome]) =>
+      resolve(finalReply(outcome as RequestOutcome)),
+    );
   });
+}
+
+function finalReply(outcome: RequestOutcome): Uint8Array | undefined {
+  if (outcome.outcome === 'rejected') return undefined;
+  const reply = outcomeReply(outcome);
+  return isError(reply) && LEADER_CANNOT_RUN.test(lineOf(reply)) ? undefined : reply;
 }

@@ -48,7 +48,9 @@ export class DatabaseFlush {
     this.#parts = parts;
     this.#host = host;
     this.#databases = databases;
-    this.#barrier = parts.holds.openBarrier(host.partition, databases);
+    // An empty database may have many tombstones to pass, but has nothing to hide.
+    const filled = databases.filter((db) => parts.engine.valueCount(db) > 0);
+    this.#barrier = parts.holds.openBarrier(host.partition, filled);
   }
 
   /**

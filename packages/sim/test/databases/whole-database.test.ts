@@ -88,3 +88,11 @@ test('the next leader finishes a FLUSHDB whose leader has crashed', async () => 
   assert.ok(await world.scheduler.runUntil(() => flusher.received.length > 2, 10_000));
   assert.deepEqual(flusher.received.slice(1), ['OK', 0]);
 });
+
+test('DBSIZE answers BUSY during a long script, instead of scanning across its commit', async () => {
+  const world = await twoLayouts(['script-runs-long']);
+  const [a1, a2] = world.members as [SimMember, SimMember];
+  send(a1, UNSHARDED, [['EVAL', "while true do redis.call('GET', 'a') end", '0']]);
+  await world.pass(100);
+  assert.match((await ask(world, a2, UNSHARDED, 'DBSIZE')).join(), /^BUSY/);
+});
