@@ -48,6 +48,12 @@ export class FieldExpiries {
     return this.#tree.count === 0 ? 0 : readTime(this.#keyAt(this.count - 1), 1);
   }
 
+  /** Returns the latest expiry that is at most `nowMs`, or 0. */
+  latestUntil(nowMs: number): number {
+    const count = this.countUntil(nowMs);
+    return count === 0 ? 0 : readTime(this.#keyAt(count - 1), 1);
+  }
+
   /** Returns a copy of the field that expires first. There must be one. */
   earliestField(): Span {
     return this.#keyAt(0).slice(TIME_KEY_BYTES).copy();

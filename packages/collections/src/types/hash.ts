@@ -30,6 +30,8 @@ export class Hash {
   readonly recordExpiresAtMs: number;
   /** Called when a result depends on the expiry of a field, or without an argument on that of all expired fields. */
   onExpired: ((field?: Span) => void) | undefined;
+  /** Called with a field's old expiry when that is postponed or removed. */
+  onProlonged: ((oldExpiresAtMs: number) => void) | undefined;
   readonly #expiries: FieldExpiries;
 
   constructor(collection: Collection, nowMs: number, recordExpiresAtMs = 0) {
@@ -76,8 +78,17 @@ export class Hash {
     return this.#expiries.get(field);
   }
 
+  /** Returns the time at which a field has last expired, or 0 if no expired field is stored. */
+  lastExpiredAtMs(): number {
+    return this.#expiries.latestUntil(this.nowMs);
+  }
+
   /** Sets the expiry of a live field, below 2^48. 0 removes it. */
   setExpiry(field: Span, expiresAtMs: number): void {
+    if (this.onProlonged !== undefined) {
+      const oldMs = this.#expiries.get(field);
+      if (oldMs !== 0 && (expiresAtMs === 0 || expiresAtMs > oldMs)) this.onProlonged(oldMs);
+    }
     this.#expiries.set(field, expiresAtMs);
   }
 

@@ -4,6 +4,7 @@ import type { Collection } from '@torc/collections/collection';
 import { Hash, HASH_SHAPE } from '@torc/collections/types/hash';
 import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
 import type { ExpiredFields } from '@torc/node/store/expired-fields';
+import { EngineKey } from '@torc/storage/key';
 import type { Call } from '../call.ts';
 import { argSpan, lookUpCollection, newCollection, openCollection } from '../collection-access.ts';
 import { VisibleEntries } from '../elements/visible-entries.ts';
@@ -35,13 +36,24 @@ function open(call: Call, opener: typeof openCollection): Hash | undefined {
 
 /**
  * Wraps the collection that was just opened for argument `arg`, after `nowMs` was read. A leader deletes the expired
- * fields that the command finds in it before it replies.
+ * fields that the command finds in it before it replies. Holds learn of them too, so that no long run brings one back.
  */
 export function openedHash(call: Call, arg: number, collection: Collection, nowMs: number): Hash {
   const hash = new Hash(collection, nowMs, call.view.expiresAtMs);
+  const { holds, running } = call.node;
   let found: ExpiredFields | undefined;
-  hash.onExpired = (field) =>
-    (found ??= call.node.running.foundExpiredFields(call.db, argSpan(call, arg), nowMs))?.add(field);
+  let areHoldsTold = false;
+  hash.onExpired = (field) => {
+    (found ??= running.foundExpiredFields(call.db, argSpan(call, arg), nowMs))?.add(field);
+    if (!holds.any || areHoldsTold) return;
+    const { bytes, start, end } = argSpan(call, arg);
+    const key = new EngineKey().aim(call.db, bytes, start, end);
+    const expiresAtMs = hash.lastExpiredAtMs();
+    for (const hold of holds.all) hold.noteExpiredField(key, expiresAtMs);
+    areHoldsTold = true;
+  };
+  const ownHold = holds.any ? holds.all.find(({ keyspace }) => keyspace === call.keyspace) : undefined;
+  if (ownHold !== undefined) hash.onProlonged = (oldExpiresAtMs) => ownHold.noteProlongedField(oldExpiresAtMs);
   return hash;
 }
 

@@ -14,7 +14,7 @@ export interface NewCollection {
   readonly identity: Identity;
 }
 
-/** This exceeds the number of keys in one command. */
+/** The capacity of a `HashValues`. It exceeds the number of keys in one command. */
 const MAX_HASH_VALUES: number = 2 * 1024 * 1024;
 
 /** A set of hash values, which counts as containing all values once it is full. */
@@ -35,7 +35,10 @@ export class HeldWrites extends WriteSet {
   readonly created: NewCollection[] = [];
   /** Whether a key that was passed to `noteExpired` has been accessed, before or after that call. */
   hasAccessedExpired = false;
+  /** The same for `noteExpiredField`. */
+  hasAccessedExpiredField = false;
   readonly #expiredHashes = new HashValues();
+  readonly #expiredFieldHashes = new HashValues();
   readonly #trimmed: { readonly db: number; readonly id: CollectionId }[] = [];
   readonly #hashes = new HashValues();
   readonly #positions = new HashValues();
@@ -54,6 +57,11 @@ export class HeldWrites extends WriteSet {
   noteExpired(key: EngineKey): void {
     this.#expiredHashes.add(this.#store.hashOf(key));
     if (this.hasAccessed(key)) this.hasAccessedExpired = true;
+  }
+
+  noteExpiredField(key: EngineKey): void {
+    this.#expiredFieldHashes.add(this.#store.hashOf(key));
+    if (this.hasAccessed(key)) this.hasAccessedExpiredField = true;
   }
 
   override read(key: EngineKey, into: ReadView): boolean {
@@ -104,6 +112,7 @@ export class HeldWrites extends WriteSet {
   access(key: EngineKey): void {
     const hash = this.#store.hashOf(key);
     if (this.#expiredHashes.has(hash)) this.hasAccessedExpired = true;
+    if (this.#expiredFieldHashes.has(hash)) this.hasAccessedExpiredField = true;
     this.#hashes.add(hash);
     this.#positions.add(key.position);
   }

@@ -83,6 +83,10 @@ export class Hold {
   readonly #expired: EngineKey[] = [];
   /** The new collections of which some pages have been stored. */
   #built: readonly NewCollection[] = [];
+  /** The latest expiry among the hash fields that any command has found expired since the hold was opened. */
+  #expiredFieldMs = 0;
+  /** The earliest expiry of a hash field that the hold's commands have postponed or removed. */
+  #prolongedFieldMs = Infinity;
   #wake: () => void = () => {};
 
   constructor(parts: HoldParts, { partition, scope, isReadOnly = false, isBarrier = false }: HoldPlace) {
@@ -105,6 +109,7 @@ export class Hold {
   /** Whether the hold is open, and nothing that it may have read has been rolled back or found expired. */
   get isValid(): boolean {
     if (this.#writes.hasAccessedExpired) return false;
+    if (this.#writes.hasAccessedExpiredField && this.#prolongedFieldMs <= this.#expiredFieldMs) return false;
     return this.end === undefined && this.#parts.recordStore.lineageFloor === this.#lineageFloor;
   }
 
@@ -127,6 +132,21 @@ export class Hold {
   /** Called when a read has found a key expired. A hold for which it is still live could bring it back. */
   noteExpired(key: EngineKey, expiresAtMs: number): void {
     if (!this.isReadOnly && expiresAtMs > this.wallMs) this.#writes.noteExpired(key);
+  }
+
+  /**
+   * Called when a read has found a hash field expired. A hash can lose fields all the time, so accessing it does not
+   * suffice to invalidate the hold. The hold must also have prolonged a field that was due by then.
+   */
+  noteExpiredField(key: EngineKey, expiresAtMs: number): void {
+    if (this.isReadOnly || expiresAtMs <= this.wallMs) return;
+    this.#writes.noteExpiredField(key);
+    this.#expiredFieldMs = Math.max(this.#expiredFieldMs, expiresAtMs);
+  }
+
+  /** Called when one of the hold's commands has postponed or removed the expiry of a hash field. */
+  noteProlongedField(oldExpiresAtMs: number): void {
+    this.#prolongedFieldMs = Math.min(this.#prolongedFieldMs, oldExpiresAtMs);
   }
 
   /** Runs one slice of work, which uses `keyspace`. If it throws, its writes are dropped. */

@@ -174,6 +174,36 @@ for (const [order, queue] of [
   });
 }
 
+for (const [queue, read, expired] of [
+  [['HPERSIST h FIELDS 1 f', 'ZUNIONSTORE out 2 a b'], 'HGET h f', 'nothing'],
+  [['ZUNIONSTORE out 2 a b', 'HPERSIST h FIELDS 1 f'], 'HGET h f', 'nothing'],
+  [['HEXPIRE h 1000 FIELDS 1 f', 'ZUNIONSTORE out 2 a b'], 'HLEN h', '1'],
+] as const) {
+  test(`a field that ${read} has found expired is not revived by ${queue.join('; ')}`, async () => {
+    const world = await worldWithSets();
+    await ask(world, 'HSET h other v', 'HSETEX h PX 10 FIELDS 1 f v');
+    const client = start(world, 'MULTI', ...queue, 'EXEC');
+    await world.scheduler.runFor(15);
+    assert.deepEqual(await ask(world, read), [expired]);
+    assert.ok(world.node.holds.any);
+    await answered(world, client, 4);
+    assert.deepEqual(await ask(world, read, 'ZCARD out'), [expired, '6000']);
+  });
+}
+
+test('a long transaction is not restarted by the expiry of a field that it does not prolong', async () => {
+  const world = await worldWithSets();
+  await ask(world, 'HSETEX h EX 1000 FIELDS 1 kept v', 'HSETEX h PX 10 FIELDS 1 f v');
+  const client = start(world, 'MULTI', 'HPERSIST h FIELDS 1 kept', 'ZUNIONSTORE out 2 a b', 'EXEC');
+  await world.scheduler.runFor(15);
+  assert.deepEqual(await ask(world, 'HLEN h'), ['1']);
+  assert.deepEqual(
+    world.node.holds.all.map(({ isValid }) => isValid),
+    [true],
+  );
+  assert.match((await answered(world, client, 4))[3] ?? '', /\b1\W+6000/);
+});
+
 test('a large transaction keeps the consistency level that it sets', async () => {
   const world = await worldWithSets();
   const replies = await ask(
