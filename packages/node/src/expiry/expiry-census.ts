@@ -91,7 +91,8 @@ export class ExpiryCensus {
     const { engine, ports } = this.#parts;
     const begun = { takenAtMs: ports.clock.monotonicMs(), writes: writeMark(engine) };
     const sample: Sample = { ...begun, isLarge: false, keys: 0, expiring: 0, expirySumMs: 0 };
-    const snapshot = engine.snapshots.take();
+    // An exact snapshot would first sync the commit log, and block the node for as long as a slow disk takes.
+    const snapshot = engine.snapshots.takeLoose();
     let [records, sizeBytes] = [0, 0];
     try {
       const walk = new RecordWalk(engine, snapshot, bucketRange(db));

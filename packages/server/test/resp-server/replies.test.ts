@@ -135,6 +135,14 @@ test('INFO counts the keys that have an expiry, in memory and in tables', async 
   assert.match(await ask('MULTI', 'INFO keyspace', 'EXEC'), /db0:keys=3,expires=1,/);
 });
 
+test('INFO does not block the node on a sync of the writes before it', async (context) => {
+  const { world, ask } = await open();
+  await ask('SET a v EX 100');
+  const blockingSyncs = context.mock.method(world.node.engine, 'commitNow').mock;
+  assert.match(await ask('SET b v EX 100', 'INFO'), /db0:keys=2,expires=2,/);
+  assert.equal(blockingSyncs.callCount(), 0);
+});
+
 test('INFO estimates the keys with an expiry in a large database, and repeats that only every few seconds', async () => {
   const { world, ask } = await open();
   const expiring = async (): Promise<number> => Number(/expires=(\d+)/.exec(await ask('INFO keyspace'))?.[1]);
