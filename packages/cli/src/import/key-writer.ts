@@ -66,8 +66,8 @@ export class KeyWriter implements KeySink {
   async library(code: Uint8Array, replaces: boolean = this.#replaces): Promise<void> {
     const reply = await this.#target.attempt(0, 'FUNCTION', 'LOAD', ...(replaces ? ['REPLACE'] : []), code);
     if (!(reply instanceof ErrorReply)) return;
-    // After UNKNOWN, the library may be on that one node only.
-    if (!reply.text.startsWith('UNKNOWN') && (await this.#target.hasLibrary(code))) return;
+    // An interrupted attempt may have left the library on a minority. Only a successful load proves a majority.
+    if (!replaces && (await this.#target.hasLibrary(code))) return this.library(code, true);
     this.#tally.libraries -= 1;
     this.#tally.report(undefined, `skipped the library ${libraryTitle(code)}: the target answered ${reply.text}`);
   }
