@@ -1,7 +1,10 @@
 /** Tests that the parts which CI takes in rotation add up to the deep tier. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
+import { root } from '../root.ts';
 import { filesUnder } from '../source/files.ts';
 import { InvalidPart, OUTSIDE_ROTATION, parsePart, partsOf, type SeedRange } from './rotation.ts';
 import { deepTier } from './steps.ts';
@@ -52,4 +55,16 @@ test('a number names its part, and other text is rejected', () => {
   for (const text of ['', '0', String(PARTS.length + 1), '1.5', 'abc123', 'HEAD']) {
     assert.throws(() => parse(text), InvalidPart, text);
   }
+});
+
+test("the tests of the README's promises exist, and none of them is left to the rotation", () => {
+  const page = readFileSync(join(root, 'docs/internals/testing.md'), 'utf8');
+  const table = /^## The README's promises\n(.*?)^## /ms.exec(page)?.[1] ?? '';
+  const paths = table.match(/(?<=`)packages\/[^`]+(?=`)/g) ?? [];
+  const { files } = deepTier();
+  assert.ok(paths.length > 0);
+  assert.deepEqual(
+    paths.filter((path) => files.includes(path) || !existsSync(join(root, path))),
+    [],
+  );
 });

@@ -25,3 +25,12 @@ test('the Kubernetes manifests use the image of this version', () => {
   const tags = [...text.matchAll(/image: \S+\/torc:(\S+)/g)].map(([, tag]) => tag);
   assert.deepEqual(new Set(tags), new Set([packageVersion()]));
 });
+
+test('the list of formats names the commit of every earlier release', () => {
+  const released = [...read('CHANGELOG.md').matchAll(/^## (\d+\.\d+)/gm)].slice(1).map(([, release]) => release);
+  const rows = [...read('docs/internals/formats/README.md').matchAll(/^\| (\d+\.\d+) \| [\da-f]{7,} \|/gm)];
+  assert.deepEqual(
+    rows.map(([, release]) => release),
+    [...new Set(released)].toReversed(),
+  );
+});

@@ -1,6 +1,6 @@
 /** `Store.eval` on an embedded node and on an in-process cluster. */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -12,6 +12,8 @@ async function check(store: Store): Promise<void> {
   const failing = store.eval("redis.call('INCR', KEYS[1]) return redis.error_reply('MY reason')", { keys: ['n'] });
   await assert.rejects(failing, { code: 'script', message: 'MY reason' });
   assert.equal(String(await store.get('n')), '6');
+  const manual = await readFile(new URL('../../../docs/using/library.md', import.meta.url), 'utf8');
+  assert.match(/Unless its `code` is (.*), nothing was written/.exec(manual)?.[1] ?? '', /`script`/);
   const [nested] = (await store.eval("return {redis.error_reply('MY reason')}")) as unknown[];
   assert.ok(nested instanceof TorcError);
   await assert.rejects(store.eval('return +'), { code: 'script', message: /Error compiling/ });

@@ -2,11 +2,14 @@
 import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
+import process from 'node:process';
 import { after, before, describe, test } from 'node:test';
 import { Place } from '@torc/testkit/processes/running-torc';
 import { Archive } from '../../src/backup/archive.ts';
 import { DirectoryTarget } from '../../src/backup/directory-target.ts';
 import { manifestBytes } from '../../src/backup/manifest.ts';
+import { NodeLink } from '../../src/backup/node-link.ts';
+import { backupCommand } from '../../src/commands/backup.ts';
 import { send } from './contents.ts';
 
 describe('a location of backups', { timeout: 600_000 }, () => {
@@ -62,6 +65,19 @@ describe('a location of backups', { timeout: 600_000 }, () => {
     await torc(`verify shared --id ${first[1]}`, copy);
     await torc('prune shared --keep 1 --all-stores', original);
     assert.deepEqual(await idsIn('shared'), [newest]);
+  });
+
+  test('is not pruned from a restored copy that no flag names', async (context) => {
+    copyTo('nightly');
+    const port = await restoredAndFlushed('nightly');
+    const plan = await new NodeLink({ host: '127.0.0.1', port, credentials: {} }).firstPlan();
+    // The copy stands in for the node at the default address, which a test must not connect to.
+    context.mock.method(NodeLink.prototype, 'firstPlan', async () => plan);
+    const stderr = context.mock.method(process.stderr, 'write', () => true);
+    context.after(() => (process.exitCode = 0));
+    await backupCommand().parseAsync(['prune', join(place.folder, 'nightly'), '--keep', '1'], { from: 'user' });
+    assert.deepEqual(await idsIn('nightly'), first);
+    assert.match(String(stderr.mock.calls[0]?.arguments[0]), /is of another store, so nothing was deleted/);
   });
 
   test('that release 0.2 wrote accepts a restored copy, until the original returns', async () => {
