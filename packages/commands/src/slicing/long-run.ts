@@ -114,7 +114,10 @@ export class LongRun implements LongRunContext {
     }
   }
 
-  /** A generator cannot continue after an exception, so it waits for its disk reads. */
+  /**
+   * A read that needs the disk normally throws, and its command starts again. That would end the generator and lose its
+   * progress, so each slice runs in `withLoaded`, where such a read blocks instead.
+   */
   async steps(steps: Steps): Promise<void> {
     for (let isDone = false; !isDone; ) {
       if (this.#isSliceOver) await this.#pause();

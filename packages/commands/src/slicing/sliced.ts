@@ -19,7 +19,7 @@ const MAX_INLINE_PAGES = 1024;
 const MAX_INLINE_YIELDS = 1024;
 const MAX_INLINE_BYTES: number = 2 * 1024 * 1024;
 
-/** So does a command or transaction with more arguments, whose keys may be too many to load from disk in advance. */
+/** A command or transaction with more arguments runs long: it may have too many keys to load from disk in advance. */
 export const MAX_INLINE_ARGUMENTS: number = MAX_LEADING_KEYS;
 
 /** The cost of the work between two yields, in the units of `WorkBudget`. */

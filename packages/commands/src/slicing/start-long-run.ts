@@ -11,7 +11,7 @@ import { LongRun } from './long-run.ts';
 
 const TOO_MANY = `BUSY ${MAX_HOLDS} long scripts are running on this node: wait, or end them with SCRIPT KILL`;
 
-/** `hasWaited` says that the command has been here before. */
+/** `hasWaited` says that the command has already waited for its hold, and so keeps its place in the queue. */
 export function startLongRun(call: Call, command: Command, hasWaited: boolean): Promise<Prepared> {
   const { node } = call;
   const work = command.longWork?.(call) ?? commandWork(call, command);

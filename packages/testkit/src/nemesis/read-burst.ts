@@ -8,7 +8,10 @@ import { type Answer, answerOfError, LARGE_ANSWER_MS } from './client.ts';
 const MINUS = 0x2d;
 const LINE_FEED = 0x0a;
 
-/** Returns an answer for each client. One whose reply equals `elements` is `answered`, with a null in its place. */
+/**
+ * Sends `command` from `count` clients, which are spread over `ports`, and returns each client's outcome. `elements` is
+ * the expected array reply. A reply that matches it is not kept: its outcome is `answered`, with `reply: null`.
+ */
 export async function readBurst(
   ports: readonly number[],
   count: number,
@@ -18,10 +21,10 @@ export async function readBurst(
   const clients = await Promise.all(
     Array.from({ length: count }, (_, n) => connect(ports[n % ports.length] as number)),
   );
-  // A command is encoded like an array reply.
-  const [request, right] = [encode(command), encode(elements)];
+  // RESP encodes a command as an array of bulk strings, so `encode` also produces the expected reply.
+  const [request, expected] = [encode(command), encode(elements)];
   const unreachable = Promise.resolve<Answer>({ kind: 'unreachable' });
-  return Promise.all(clients.map((client) => (client === undefined ? unreachable : read(client, request, right))));
+  return Promise.all(clients.map((client) => (client === undefined ? unreachable : read(client, request, expected))));
 }
 
 /** Gives up on a node that does not answer soon, so that a stalled node does not delay the burst. */
@@ -35,7 +38,8 @@ async function connect(port: number): Promise<RawClient | undefined> {
   return undefined;
 }
 
-function read({ closed, socket }: RawClient, request: Buffer, right: Buffer): Promise<Answer> {
+/** Compares the reply with `expected` as it arrives, and closes the connection once the outcome is known. */
+function read({ closed, socket }: RawClient, request: Buffer, expected: Buffer): Promise<Answer> {
   let answer: Answer = { kind: 'unknown', code: 'no answer' };
   let received = 0;
   let error = '';
@@ -47,9 +51,9 @@ function read({ closed, socket }: RawClient, request: Buffer, right: Buffer): Pr
     if (received === 0 && (error !== '' || chunk[0] === MINUS)) {
       error += chunk.toString();
       if (chunk.at(-1) === LINE_FEED) end(answerOfError('LRANGE', error.slice(1, -2), true));
-    } else if (!chunk.equals(right.subarray(received, received + chunk.length))) {
+    } else if (!chunk.equals(expected.subarray(received, received + chunk.length))) {
       end({ kind: 'wrong', text: `the reply differs within ${chunk.length} bytes from byte ${received}` });
-    } else if ((received += chunk.length) === right.length) end({ kind: 'answered', reply: null });
+    } else if ((received += chunk.length) === expected.length) end({ kind: 'answered', reply: null });
   });
   socket.setTimeout(LARGE_ANSWER_MS, () => socket.destroy());
   socket.write(request);
