@@ -17,6 +17,20 @@ const RANKS = ['z a', 'z b', 'z none', 'none a', 'text a'].flatMap((target) =>
   ]),
 );
 
+/** Calls whose results have changed since Redis 7.0. They follow the creation of the stream `s` with the group `g`. */
+const CORRECTED_SINCE_7_0: Readonly<Record<string, readonly string[]>> = {
+  'a read that finds nothing': ['XREADGROUP GROUP g c STREAMS s >', 'XGROUP CREATECONSUMER s g c'],
+  'a claim that finds nothing': [
+    'XCLAIM s g c 0 1',
+    'XAUTOCLAIM s g d 0 0',
+    'XGROUP CREATECONSUMER s g c',
+    'XGROUP CREATECONSUMER s g d',
+  ],
+  'a last ID below a deleted one': ['XDEL s 5', 'XSETID s 4'],
+  'more entries read than were added': ['XGROUP SETID s g 0 ENTRIESREAD 9', 'XINFO GROUPS s'],
+  'BLOCK in a script': ["EVAL return(redis.call('XREAD','BLOCK',0,'STREAMS',KEYS[1],'$')) 1 s"],
+};
+
 describe('Torc and Redis 8.8', { skip: torcOnly || REDIS.missing }, () => {
   let node: LoneNode;
   let redis: RedisProcess;
@@ -40,6 +54,10 @@ describe('Torc and Redis 8.8', { skip: torcOnly || REDIS.missing }, () => {
   }
 
   test('describe the commands alike', () => assertSame(2, ['COMMAND INFO xackdel xdelex zrank zrevrank']));
+
+  for (const [name, commands] of Object.entries(CORRECTED_SINCE_7_0)) {
+    test(`agree on streams after ${name}`, () => assertSame(2, ['XADD s 5 a b', 'XGROUP CREATE s g $', ...commands]));
+  }
 
   test('keep the same number of large entries with MAXLEN ~', () => {
     const adds = Array.from({ length: 12 }, () => `XADD s MAXLEN ~ 5 1-* f ${'x'.repeat(5000)}`);

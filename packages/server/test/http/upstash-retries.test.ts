@@ -11,6 +11,7 @@ test('with the option from the manual, a request is not repeated after a network
   const manual = readFileSync(new URL('../../../../docs/using/http.md', import.meta.url), 'utf8');
   const option = /`retry: (.*?)` prevents that/.exec(manual)?.[1] ?? assert.fail('the manual names no option');
   const retry = JSON.parse(option.replaceAll(/(\w+):/g, '"$1":')) as false | { retries: number };
+  assert.notEqual(retry, false, 'the installed client honours `false`, but version 1.35 repeats the request once');
   let requests = 0;
   const server = createServer((_, response) => {
     requests += 1;
