@@ -244,9 +244,9 @@ export const WITHOUT_DATA: readonly string[] = names(`
   hotkeys|reset hotkeys|start hotkeys|stop lastsave latency|doctor latency|history latency|latest memory|doctor
   memory|purge memory|stats module|list monitor multi quit readonly readwrite reset role script|flush script|kill
   script|load select shutdown slowlog|get slowlog|len slowlog|reset time torc.autoscale torc.change|apply
-  torc.change|cancel torc.change|pause torc.change|plan torc.change|resume torc.db|clearuses torc.db|layout
-  torc.db|list torc.dc|apply torc.dc|list torc.dc|plan torc.hot torc.join torc.level torc.moves torc.quiesce
-  torc.status torc.topology torc.voters unwatch wait
+  torc.change|cancel torc.change|pause torc.change|plan torc.change|resume torc.db|cancel torc.db|clearuses
+  torc.db|layout torc.db|list torc.dc|apply torc.dc|list torc.dc|plan torc.hot torc.join torc.level torc.moves
+  torc.quiesce torc.status torc.topology torc.voters unwatch wait
 `);
 
 /** Commands that start paced background work, or read one page of it, and wait for the result. */
