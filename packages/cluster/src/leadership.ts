@@ -53,10 +53,11 @@ import { Elections } from './replication/election/elections.ts';
 import { Follower } from './replication/follower/follower.ts';
 import { PartitionSplit } from './replication/partition-split.ts';
 import { Hints } from './hints/hints.ts';
+import { entryRequests } from './replication/leader/entry-requests.ts';
 import { Leader } from './replication/leader/leader.ts';
 import type { LeaderState } from './replication/leader/leader-state.ts';
 import { horizonOf, type PartitionMark, type QuietSpan } from './replication/marks.ts';
-import type { RequestId, Hint, KeptReply, Message } from './replication/messages.ts';
+import type { RequestId, Hint, IdentifiedReply, KeptReply, Message } from './replication/messages.ts';
 import { type Notice, ackOf, type Sent } from './replication/outbox.ts';
 import { type Overview, overviewOf } from './replication/overview.ts';
 import { NOWHERE } from './replication/position.ts';
@@ -334,10 +335,16 @@ export class Leadership {
   /**
    * Replicates a command's changes, and returns the number of the append (replication batch) that carries them. For a
    * forwarded request, also pass the request's id and reply. If the request is retried after a failover, the new leader
-   * returns that same reply.
+   * returns that same reply. `others` are the replies of further requests, which are committed with these changes.
    */
-  wrote(partition: number, changes: ChangeRange, id?: RequestId, reply?: KeptReply): number {
-    return this.#leader.append(this.#mustLead(partition), changes, id, reply);
+  wrote(
+    partition: number,
+    changes: ChangeRange,
+    id?: RequestId,
+    reply?: KeptReply,
+    others?: readonly IdentifiedReply[],
+  ): number {
+    return this.#leader.append(this.#mustLead(partition), changes, entryRequests(partition, id, reply, others));
   }
 
   /**

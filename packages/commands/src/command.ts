@@ -6,6 +6,7 @@
 import type { ByteRange } from '@torc/base/byte-range';
 import type { CollectionType } from '@torc/base/record/value-type';
 import type { RingApi } from '@torc/node/admin/ring-api';
+import type { RoutedRequest } from '@torc/node/request';
 import type { Hold, HoldScope } from '@torc/node/store/hold';
 import type { EngineKey } from '@torc/storage/key';
 import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
@@ -13,7 +14,6 @@ import type { CommandArgs, Words } from './args.ts';
 import type { Call, CommandServer } from './call.ts';
 import type { Render } from './render.ts';
 import type { RingAccess } from './ring-access.ts';
-import type { ReadOrder } from './routing/read-order.ts';
 
 export type CommandFlag =
   | 'readonly'
@@ -177,8 +177,8 @@ export type Caller = Pick<Call, 'args' | 'session'>;
 
 /** Receives the reply to one forwarded command. */
 export interface ReplySink {
-  /** Runs the command in order with the connection's other reads of its key. Only if `isOrderable` holds. */
-  readonly readOrder?: ReadOrder | undefined;
+  /** Called before a request is run that carries the whole command, so that it can be ordered among others. */
+  order?(request: RoutedRequest): void;
   /**
    * Delivers the reply, as RESP bytes or as a function that writes them. `tookUs` is the time that the command took on
    * its leader.
@@ -281,6 +281,11 @@ export interface RoutingTraits {
    * and blind writes.
    */
   readonly isSeparable: Trait;
+  /**
+   * Whether the size of the reply does not depend on stored data, so that many calls may be in progress. Default: true
+   * for blind writes, and for writes whose key specifications lack the flag `access`.
+   */
+  readonly hasShortReply: Trait;
   /**
    * Returns the RESP reply that the command gives whenever it modifies data, or `undefined` if that reply varies. Used
    * to reconstruct a reply that was lost in a failover.

@@ -5,6 +5,8 @@ import type { Demand } from '@torc/cluster/quorum/demand';
 import type { EngineKey } from '@torc/storage/key';
 import type { ScriptAction } from '@torc/wire/peer/script-messages';
 import type { Interest } from './blocking/waiters.ts';
+import type { KeyHashes } from './key-hashes.ts';
+import type { Batch } from './routing/request-chain.ts';
 import type { Keyspace } from './store/keyspace.ts';
 import type { Rejected } from './outcome.ts';
 
@@ -87,12 +89,25 @@ export abstract class RoutedRequest implements RequestHead {
   strayUntilMs = 0;
   /** Whether this is a retry, and a leader may already have executed an earlier attempt. */
   isAgain = false;
-  /** Whether a leader has reported that it did not finish this read on its arrival. */
-  wasDelayed = false;
   /** Whether the request may be served without a leader. False once it is known to require one. */
   mayBeWeak = false;
   weak: WeakProgress | undefined = undefined;
   isOver = false;
+
+  /** The neighbours in the request's chain (`routing/request-chain.ts`). */
+  previous: RoutedRequest | undefined = undefined;
+  next: RoutedRequest | undefined = undefined;
+  /** The keys that the request uses, or `undefined` if they are unknown. The caller sets them before `run`. */
+  keys: KeyHashes | undefined = undefined;
+  /** The time that a request has left when the one before it succeeds. */
+  timeoutMs = 0;
+  /** The number of the last attempt among all commands that were sent to its receiver. */
+  place = 0;
+  /** See `SentCommand.gap`. */
+  gap = 0;
+  batch: Batch | undefined = undefined;
+  /** The leader's result, while it waits for those of the earlier requests. */
+  earlyOutcome: RequestOutcome | undefined = undefined;
 
   constructor({ arc, body, writes, level }: RequestHead, deadlineMs: number) {
     this.arc = arc;
@@ -104,6 +119,15 @@ export abstract class RoutedRequest implements RequestHead {
 
   get mayHaveWritten(): boolean {
     return this.writes && (this.isAgain || this.at !== undefined || this.weak?.hasWritten === true);
+  }
+
+  /**
+   * Makes the request take effect directly after `previous`. Call it just before `run`. `previous` must be pending, or
+   * be in its `onEnd`: this request then takes its place.
+   */
+  follow(previous: RoutedRequest, timeoutMs: number): void {
+    this.previous = previous;
+    this.timeoutMs = timeoutMs;
   }
 
   /** Receives the request's outcome. Called exactly once, unless the node is shutting down. */
@@ -172,6 +196,8 @@ export interface CommandResult {
    */
   readonly isForeseen: boolean;
   readonly ranScript: boolean;
+  /** Whether the command has not run, and its reply asks the sender for a new request. */
+  readonly wantsResend: boolean;
   /** Whether the reply is kept for a retry even if it is long, as after a script or a change of a collection. */
   readonly keepsLongReply: boolean;
 }
@@ -187,6 +213,8 @@ export interface CommandRunner {
    * instead of the node's own keyspace.
    */
   run(body: Uint8Array, partition: number, nowMs: number, keyspace?: Keyspace): CommandResult | Promise<void>;
+  /** Starts to load the keys of a command that will be sent again soon. */
+  preload(body: Uint8Array): void;
   /**
    * Returns the keys of a command that may run without the leader: a read, or a write that does not depend on the
    * current value. Returns `undefined` for any other command.
@@ -247,6 +275,8 @@ export interface LeaderApi {
   pauseOf(db: number): Promise<undefined> | undefined;
   /** Sends a request to its partition's leader. The request may complete before this call returns. */
   run(request: RoutedRequest): void;
+  /** Whether a request that follows this pending one now would travel with it, and not wait for its outcome. */
+  mayFollow(request: RoutedRequest): boolean;
   /**
    * The node that temporarily leads as many partitions as possible because nearly all clients connect to it, if any.
    */

@@ -121,6 +121,8 @@ export const PLANTED_BUGS = [
   'two-takes-at-once',
   'waiter-not-renewed',
   'long-reply-not-kept',
+  'pipeline-overtakes-paused-command',
+  'pipelined-read-runs-again-after-write',
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];

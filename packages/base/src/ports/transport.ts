@@ -152,6 +152,9 @@ export const WHOLE_DATABASE = 'whole-database';
 /** Feature: the node answers `prepare-switch`, so databases with data can change their layout. */
 export const LAYOUT_CHANGES = 'layout-changes';
 
+/** Feature: the node keeps the order of forwarded commands that follow one another in a message. */
+export const PIPELINES = 'pipelines';
+
 /** Feature: the node stores function libraries. Like `USERS`, it is not announced by an embedded node. */
 export const FUNCTIONS = 'functions';
 
@@ -185,6 +188,7 @@ export const FEATURES: readonly string[] = [
   USES,
   WHOLE_DATABASE,
   LAYOUT_CHANGES,
+  PIPELINES,
 ];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {

@@ -18,6 +18,7 @@
  */
 import { STAMPS_PER_MS } from '@torc/base/record/dot';
 import { rangeOf } from '../replication/changes.ts';
+import { entryRequests } from '../replication/leader/entry-requests.ts';
 import { requestIdText } from '../replication/request-log.ts';
 import type { ProtocolContext } from '../replication/protocol-context.ts';
 import type { Leader } from '../replication/leader/leader.ts';
@@ -353,7 +354,10 @@ export class Hints {
     // Choose the log index that must be committed before the hint is acknowledged. Normally it is the index of the
     // entry appended here. If the leader already had this write or a newer one, nothing is appended. The write that it
     // had might still be uncommitted, so wait for the partition's last log entry instead.
-    const number = changes === 'had' ? state.touched : this.#leader.append(state, rangeOf(changes), id);
+    const number =
+      changes === 'had'
+        ? state.touched
+        : this.#leader.append(state, rangeOf(changes), entryRequests(state.partition, id));
     const say = (): void => {
       const taken: Taken = { id, at: { term: state.term, number } };
       if (from === this.#context.node) this.#onTaken(taken);

@@ -147,12 +147,15 @@ export interface Offer extends PartitionTerm {
   readonly next: Uint8Array | undefined;
 }
 
-/** The id and reply of a forwarded request. They are replicated in the same append message as the request's writes. */
-export interface AppendRequest {
-  readonly partition: number;
+export interface IdentifiedReply {
   readonly id: RequestId;
   /** The request's reply. It is replicated so that the next leader can answer a retry of the request. */
   readonly reply: KeptReply;
+}
+
+/** The id and reply of a forwarded request. They are replicated in the same append message as the request's writes. */
+export interface AppendRequest extends IdentifiedReply {
+  readonly partition: number;
 }
 
 /** Raft's AppendEntries, for all partitions that the sender leads and the receiver replicates. */

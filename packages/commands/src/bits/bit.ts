@@ -23,6 +23,7 @@ const getbit: Row = {
 
 const setbit: Row = {
   name: 'setbit',
+  hasShortReply: true,
   writes: true,
   flags: ['denyoom'],
   keySpecs: [{ flags: ['RW', 'access', 'update'] }],

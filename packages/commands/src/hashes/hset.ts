@@ -114,6 +114,7 @@ const hdel: Row = {
 const hincrby: Row = {
   ...hset,
   name: 'hincrby',
+  hasShortReply: true,
   keySpecs: [{ flags: ['RW', 'access', 'update'] }],
   summary: 'Increments the integer in a field of a hash.',
   complexity: 'O(log N)',

@@ -1,7 +1,7 @@
 /** Forwards a command to the leader of its keys, or in parts to several leaders, and builds the client's reply. */
 import { CodecError } from '@torc/base/errors';
 import type { Level } from '@torc/base/level';
-import { type RequestOutcome, RoutedRequest } from '@torc/node/request';
+import { isUnsharded, type RequestOutcome, RoutedRequest } from '@torc/node/request';
 import type { EngineKey } from '@torc/storage/key';
 import { runAside } from '@torc/storage/run-aside';
 import { type CommandArgs, copyArgs } from '../args.ts';
@@ -14,10 +14,9 @@ import type { Session } from '../session.ts';
 import { onlyKeyArgument } from '../table/keys.ts';
 import { argsOf, commandBody, hasMessages, replyOf, tookUsOf } from './body.ts';
 import { commandLevel } from './levels.ts';
-import { CROSS_SLOT, problemReply, unroutable } from './shared-arc.ts';
+import { CROSS_SLOT, problemReply, SharedArc, unroutable } from './shared-arc.ts';
 import { commandReply, outcomeMessages } from './outcome-reply.ts';
 import { readMany } from './read-many.ts';
-import type { OrderedRead } from './read-order.ts';
 import { runOnValues } from './read-values.ts';
 import { isError } from './reply-parts.ts';
 import { noteWrite, sendAll } from './send.ts';
@@ -27,8 +26,7 @@ import { joinReplies, type Part, partsOf } from './split.ts';
 export type Redirect = (command: Command) => string | undefined;
 
 /** A command that runs on a single leader. Its arguments are kept encoded, and decoded only on demand. */
-class ForwardedCall extends RoutedRequest implements Caller, OrderedRead {
-  outcome: RequestOutcome | undefined = undefined;
+class ForwardedCall extends RoutedRequest implements Caller {
   readonly #call: Call;
   readonly #command: Command;
   readonly #sink: ReplySink;
@@ -50,12 +48,6 @@ class ForwardedCall extends RoutedRequest implements Caller, OrderedRead {
   }
 
   onEnd(outcome: RequestOutcome): void {
-    const { readOrder } = this.#sink;
-    if (readOrder === undefined) this.deliver(outcome);
-    else readOrder.onEnd(this, outcome);
-  }
-
-  deliver(outcome: RequestOutcome): void {
     const command = this.#command;
     if (this.writes) noteWrite(this.#call.session, this.arc, outcome);
     if (outcome.outcome === 'answered' && command.onLeaderReply === undefined && !hasMessages(outcome.reply)) {
@@ -76,9 +68,14 @@ export function forward(
   else forwardWhole(call, ringHost, command, arc, sink, redirect);
 }
 
-/** Whether a forwarded command is a read of one key, which a `ReadOrder` can run and repeat. */
-export function isOrderable({ args }: Call, command: Command): boolean {
-  return command.isRead && command.forward === undefined && onlyKeyArgument(command, args) > 0;
+/** Returns the arc to which a forwarded command will be sent as one request, or `undefined` if it will not be. */
+export function arcOfWhole(call: Call, { leaders }: RingAccess, command: Command): number | undefined {
+  if (command.forward !== undefined && command.script === undefined) return undefined;
+  const whole = leaders.arcAt(call.db, 0);
+  if (whole === undefined || (isUnsharded(whole) && command.places === undefined)) return whole;
+  const place = new SharedArc(leaders);
+  place.takeKeys(call, command);
+  return place.problem === undefined ? place.arc : undefined;
 }
 
 /** Forwards a command without keys to the leader of a ring position. It is never redirected. */
@@ -112,8 +109,8 @@ function forwardWhole(
   if (moved !== undefined) return sink.settle(answerError(moved), 0, callerOf(call));
   const deadlineMs = call.deadlineMs ?? call.session.lastInputMs + ring.options.deadlineMs;
   const request = new ForwardedCall(call, command, arc, deadlineMs, sink);
-  if (sink.readOrder === undefined) leaders.run(request);
-  else sink.readOrder.run(request);
+  sink.order?.(request);
+  leaders.run(request);
 }
 
 function forwardSeveral(

@@ -8,6 +8,7 @@ import type { Interest } from '@torc/node/blocking/waiters';
 import type { CommandResult, CommandRunner, LeaderApi } from '@torc/node/request';
 import type { Keyspace } from '@torc/node/store/keyspace';
 import type { EngineKey } from '@torc/storage/key';
+import { runAside } from '@torc/storage/run-aside';
 import type { ScriptAction } from '@torc/wire/peer/script-messages';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { interestOf, isBlocking } from '../blocking/interest.ts';
@@ -15,9 +16,10 @@ import { Call, type CommandServer } from '../call.ts';
 import type { Command, Prepared } from '../command.ts';
 import { arityFits, dispatch } from '../dispatch.ts';
 import { execute } from '../execute.ts';
+import { loadKeys } from '../load-keys.ts';
 import { Session } from '../session.ts';
 import type { CommandTable } from '../table/command-table.ts';
-import { commandKeys } from '../table/keys.ts';
+import { commandKeys, leadingKeys } from '../table/keys.ts';
 import { Transaction } from '../transaction.ts';
 import { MAX_FORWARDED_REPLY_BYTES, TOO_LONG } from './forwarded-reply.ts';
 import { BodyArgs, BodyReader, FIRST_TAKE, resultOf, resultWith, TRANSACTION, WOKEN_TAKE } from './body.ts';
@@ -27,6 +29,9 @@ import { unroutable } from './shared-arc.ts';
 
 /** A reply buffer that has grown beyond this size is released. */
 const KEEP_BYTES: number = 256 * 1024;
+
+/** Maximum number of a command's keys that are loaded in advance. */
+const MAX_PRELOADED_KEYS = 16;
 
 export class ForwardedRunner implements CommandRunner {
   readonly #server: CommandServer;
@@ -53,6 +58,16 @@ export class ForwardedRunner implements CommandRunner {
     this.#skipsLayoutCheck = server.node.probe.planted('leader-ignores-database-layout');
     this.#dropsLongReplies = server.node.probe.planted('long-reply-not-kept');
     this.#call = this.#newCall();
+  }
+
+  preload(body: Uint8Array): void {
+    const command = this.#decode(body);
+    if (command === undefined) return;
+    const keys = leadingKeys(command, this.#call, MAX_PRELOADED_KEYS);
+    void runAside(
+      this.#server.clock,
+      loadKeys(this.#call, [], () => keys).then(() => {}),
+    );
   }
 
   hintableKeys(body: Uint8Array): readonly EngineKey[] | undefined {
@@ -104,7 +119,7 @@ export class ForwardedRunner implements CommandRunner {
     if (isAdmitted && this.#kind === FIRST_TAKE) appendResolved(call, command);
     const { outbox } = call.session;
     const ranScript = call.scriptContext !== undefined;
-    if (ranScript) writeResend(call, command);
+    const wantsResend = ranScript && writeResend(call, command);
     if (reply.end + outbox.messageBytes > MAX_FORWARDED_REPLY_BYTES) {
       reply.end = 0;
       // Replace the oversized reply with an error. A single command that writes has checked its reply already, so a
@@ -122,6 +137,7 @@ export class ForwardedRunner implements CommandRunner {
       pendingBatch: call.waitBatch > node.agreedBatch ? call.waitBatch : 0,
       isForeseen: !published && command?.writes === true && command.replyIfChanged(this.#args) !== undefined,
       ranScript,
+      wantsResend,
       keepsLongReply: ranScript || (this.#opensCollections && !this.#dropsLongReplies),
       heldBy: call.heldBy && laterReply(call.heldBy, reply.protocol, tookUs),
     };
@@ -199,11 +215,12 @@ export class ForwardedRunner implements CommandRunner {
   }
 }
 
-/** If a script asks to be sent again, replaces its error reply with that request. */
-function writeResend({ failure, reply }: Call, command: Command | undefined): void {
-  if (!(failure instanceof Resend) || command?.script === undefined) return;
+/** If a script asks to be sent again, replaces its error reply with that request, and returns true. */
+function writeResend({ failure, reply }: Call, command: Command | undefined): boolean {
+  if (!(failure instanceof Resend) || command?.script === undefined) return false;
   reply.end = 0;
   reply.raw(asciiBytes(failure.message));
+  return true;
 }
 
 /** Returns a database of the command's keys that the partition does not admit, if there is one. */

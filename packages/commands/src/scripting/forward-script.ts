@@ -47,7 +47,9 @@ export function forwardScript(call: Call, { leaders, ring }: RingAccess, { comma
   const writes = command.writes && !script.isReadOnly;
   const head = { arc, body, writes, level: writes ? session.writeLevel : session.readLevel };
   const deadlineMs = call.deadlineMs ?? session.lastInputMs + ring.options.deadlineMs;
-  leaders.run(new ForwardedScript(head, deadlineMs, { leaders, script, session, sink }));
+  const request = new ForwardedScript(head, deadlineMs, { leaders, script, session, sink });
+  sink.order?.(request);
+  leaders.run(request);
 }
 
 /**
@@ -158,7 +160,9 @@ class ForwardedScript extends RoutedRequest implements Caller {
     }
     const body = scriptBody(this.args, db, reader.protocol, context);
     const head = { arc, body, writes: this.writes, level: this.level };
-    leaders.run(new ForwardedScript(head, this.deadlineMs, this.#sender));
+    const request = new ForwardedScript(head, this.deadlineMs, this.#sender);
+    sink.order?.(request);
+    leaders.run(request);
   }
 }
 

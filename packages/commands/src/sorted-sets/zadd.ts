@@ -153,6 +153,7 @@ const zadd: Row = {
 
 const zincrby: Row = {
   name: 'zincrby',
+  hasShortReply: true,
   writes: true,
   flags: ['denyoom', 'fast'],
   keySpecs: [{ flags: ['RW', 'access', 'update'] }],

@@ -66,6 +66,7 @@ class Claims {
 
 const xclaim: Row = {
   name: 'xclaim',
+  hasShortReply: false,
   since: '5.0.0',
   summary: 'Hands the given pending entries to a consumer, if they have been idle for long enough.',
   complexity: 'O(log N) per ID',
@@ -130,6 +131,7 @@ function parseClaimOptions(call: Call, first: number, claims: Claims): { isForce
 
 const xautoclaim: Row = {
   name: 'xautoclaim',
+  hasShortReply: false,
   since: '6.2.0',
   summary: 'Scans the pending entries of a group, and hands the idle ones to a consumer.',
   complexity: 'O(COUNT log N)',

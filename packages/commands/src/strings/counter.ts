@@ -19,6 +19,7 @@ function counterRow(name: string, sign: 1 | -1, amount?: string): Row {
     writes: true,
     flags: ['denyoom', 'fast'],
     keySpecs: [{ flags: ['RW', 'access', 'update'] }],
+    hasShortReply: true,
     since: '1.0.0',
     summary: `${sign > 0 ? 'Increments' : 'Decrements'} an integer by ${amount === undefined ? 'one' : 'a number'}.`,
     syntax: amount === undefined ? 'key' : `key ${amount}:integer`,

@@ -1,5 +1,6 @@
 /** Finds the keys of a call by the key specifications of its command. */
 import { hash32 } from '@torc/base/hash';
+import type { KeyHashes } from '@torc/node/key-hashes';
 import { EngineKey } from '@torc/storage/key';
 import { type CommandArgs, int64At } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -82,9 +83,6 @@ export function keyAt(args: CommandArgs, db: number, arg: number): EngineKey {
   const bytes = args.bytes.slice(args.starts[arg], args.ends[arg]);
   return new EngineKey().aim(db, bytes, 0, bytes.length);
 }
-
-/** The hash of a call's only key, or the hashes of all its keys. */
-export type KeyHashes = number | ReadonlySet<number>;
 
 export function keyHashes(command: Command, args: CommandArgs, db: number): KeyHashes {
   const only = onlyKeyArgument(command, args);

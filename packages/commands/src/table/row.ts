@@ -21,7 +21,7 @@ import type {
 import { wrongArity } from '../errors.ts';
 import { arityOf, helpLines } from './syntax.ts';
 
-type CallTraits = 'isBlind' | 'isHintable' | 'isSeparable' | 'comesAfterAll';
+type CallTraits = 'isBlind' | 'isHintable' | 'isSeparable' | 'hasShortReply' | 'comesAfterAll';
 
 /** Specify `arity` only if Redis reports a different arity than the syntax implies. */
 interface Declaration<Server extends CommandServer>
@@ -123,6 +123,7 @@ function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]
   const { keySpecs, keys, flags, hasOneKey } = keysOf(row);
   const isBlind = traitOf(row.isBlind ?? false);
   const byDefault = writes ? isBlind : true;
+  const returnsData = !writes || keySpecs.length === 0 || keySpecs.some((spec) => spec.flags.includes('access'));
   const isSplit = acrossSlots !== undefined && acrossSlots !== 'values';
   assert(!isSplit || (keys[0] === 1 && keys[1] === -1), `to be split, ${name} must have keys in all its arguments`);
   return {
@@ -156,6 +157,7 @@ function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]
     isBlind,
     isHintable: traitOf(row.isHintable ?? (opensCollections ? false : byDefault)),
     isSeparable: traitOf(row.isSeparable ?? byDefault),
+    hasShortReply: traitOf(row.hasShortReply ?? (returnsData ? isBlind : true)),
     replyIfChanged: replyIfChangedOf(row, isBlind),
     needsFeature: typeof needsFeature === 'string' ? () => needsFeature : needsFeature,
     acrossSlots,

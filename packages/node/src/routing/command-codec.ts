@@ -16,6 +16,7 @@ const RESULTS = 1;
 const WRITES = 1;
 const IS_AGAIN = 2;
 const IS_FETCH = 4;
+const FOLLOWS = 8;
 
 /** Upper bound on the size of a message header, of a command without its body, and of a result without its reply. */
 export const HEAD_BYTES = 56;
@@ -35,7 +36,7 @@ export interface SentCommand {
   readonly arc: number;
   /**
    * The coordinator's hybrid logical clock timestamp when it first sent the command to a leader that may have executed
-   * it.
+   * it. A retried read has the timestamp of a later write of its chain that may have run, or 0.
    */
   readonly firstSent: number;
   /** The command must start within this many ms of being sent, or not at all. */
@@ -49,6 +50,11 @@ export interface SentCommand {
    * replica's records.
    */
   readonly isFetch?: boolean;
+  /**
+   * If positive, the command runs only after the one that is this many places before it in the message. It needs the
+   * feature `pipelines`.
+   */
+  readonly gap: number;
   readonly body: Uint8Array;
 }
 
@@ -63,9 +69,20 @@ export interface SentCommand {
  * - `short`: the command did not run, because fewer followers are caught up than its consistency level requires.
  * - `fetched`: the request asked a replica for the raw records of some keys, and the reply holds them. The reply is
  *   empty if the node has no complete replica.
- * - `running`: the command is long, waits for a long one, or is a read that waits for the disk. Another result follows.
+ * - `running`: the command is long, or waits for a long one. Another result follows.
+ * - `behind`: the command did not run, because it must wait for the result of the command that it follows.
  */
-export const ENDS = ['answered', 'done', 'unknown', 'elsewhere', 'left', 'short', 'fetched', 'running'] as const;
+export const ENDS = [
+  'answered',
+  'done',
+  'unknown',
+  'elsewhere',
+  'left',
+  'short',
+  'fetched',
+  'running',
+  'behind',
+] as const;
 
 export type EndKind = (typeof ENDS)[number];
 
@@ -103,16 +120,18 @@ export function writeCommandsHead(writer: ByteWriter, life: number, sentMs: numb
 }
 
 export function writeCommand(writer: ByteWriter, command: SentCommand): void {
-  const { body } = command;
+  const { body, gap } = command;
   let at = writer.grow(HEAD_BYTES + body.length);
   const { bytes } = writer;
-  bytes[at] = (command.writes ? WRITES : 0) | (command.isAgain ? IS_AGAIN : 0) | (command.isFetch ? IS_FETCH : 0);
+  const flags = (command.writes ? WRITES : 0) | (command.isAgain ? IS_AGAIN : 0) | (command.isFetch ? IS_FETCH : 0);
+  bytes[at] = gap > 0 ? flags | FOLLOWS : flags;
   bytes[at + 1] = levelNumber(command.level);
   at = writeVarint(bytes, at + 2, command.count);
   at = writeVarint(bytes, at, command.attempt);
   at = writeVarint(bytes, at, command.arc);
   at = writeVarint(bytes, at, command.firstSent);
   at = writeVarint(bytes, at, command.withinMs);
+  if (gap > 0) at = writeVarint(bytes, at, gap);
   at = writeVarint(bytes, at, body.length);
   bytes.set(body, at);
   writer.end = at + body.length;
@@ -156,18 +175,18 @@ export function decodeCommandMessage(bytes: Uint8Array): CommandsMessage | Resul
   return message;
 }
 
-function readList<T>(reader: ByteReader, read: (reader: ByteReader) => T): T[] {
+function readList<T>(reader: ByteReader, read: (reader: ByteReader, index: number) => T): T[] {
   const count = reader.varint();
   // Each item takes at least one byte, so this rejects an impossible count before allocating.
   reader.need(count);
   const items: T[] = [];
-  for (let n = 0; n < count; n += 1) items.push(read(reader));
+  for (let n = 0; n < count; n += 1) items.push(read(reader, n));
   return items;
 }
 
-function readCommand(reader: ByteReader): SentCommand {
+function readCommand(reader: ByteReader, index: number): SentCommand {
   const flags = reader.u8();
-  reader.require(flags < 2 * IS_FETCH, 'unknown flag');
+  reader.require(flags < 2 * FOLLOWS, 'unknown flag');
   const level = levelOfNumber(reader.u8());
   reader.require(level !== undefined, 'unknown consistency level');
   return {
@@ -180,8 +199,15 @@ function readCommand(reader: ByteReader): SentCommand {
     writes: (flags & WRITES) !== 0,
     isAgain: (flags & IS_AGAIN) !== 0,
     isFetch: (flags & IS_FETCH) !== 0,
+    gap: (flags & FOLLOWS) === 0 ? 0 : readGap(reader, index),
     body: reader.raw(reader.varint()),
   };
+}
+
+function readGap(reader: ByteReader, index: number): number {
+  const gap = reader.varint();
+  reader.require(gap > 0 && gap <= index, 'a command follows one that is not in the message');
+  return gap;
 }
 
 function readEnds(reader: ByteReader, bytes: Uint8Array): SentEnd[] {

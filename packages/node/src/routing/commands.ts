@@ -12,6 +12,8 @@
  * 4. Every command completes by its deadline. On a timeout, a write that a leader may have received has an unknown
  *    outcome, and any other command is rejected.
  * 5. A leader that has announced a long turn is not silent, so its commands are not sent elsewhere meanwhile.
+ * 6. A command that follows another takes effect after it (`request-chain.ts`). Its deadline applies only once it is
+ *    the first of its chain, and is renewed when the command before it succeeds.
  */
 import { type BusyNodes, busyMsFor, MAX_BUSY_MS } from '@torc/cluster/failure/busy-nodes';
 import type { Hints } from '@torc/cluster/hints/hints';
@@ -24,6 +26,7 @@ import { rejected } from '../outcome.ts';
 import type { EndedHow, RequestCounts } from './request-counts.ts';
 import { Deadline } from '../time/deadlines.ts';
 import type { SentEnd } from './command-codec.ts';
+import { Batch, keepsOrderWithoutLeader, laterWriteStamp, link, unlink } from './request-chain.ts';
 import { LEADER_PATIENCE_MS, type Routes } from './routes.ts';
 import { SerialMap } from './serial-map.ts';
 import { Silence } from './silence.ts';
@@ -50,6 +53,7 @@ const TOO_LARGE: RequestOutcome = rejected(
 const TIMED_OUT = unknownOutcome('no answer came before the deadline');
 const NO_MAJORITY = "no majority of the key's replicas can be reached";
 export const DOUBLED = 'partitions were split while the command was waiting';
+const LEADER_CHANGED = 'the leader changed while the command was in progress';
 const NO_LEADER = "no leader of the key's partition could be reached before the deadline";
 
 export interface CommandsParts extends Needs<'clock' | 'deadlines'> {
@@ -66,8 +70,18 @@ export interface CommandsParts extends Needs<'clock' | 'deadlines'> {
   hints(): Pick<Hints, 'serial' | 'areDelivered'>;
   /** The time that would be recorded as a command's send time if the command were forwarded to `node` now. */
   sendTimeMs(node: number): number;
-  /** Sends a command to a node, which may be this one. The command's result is later passed to `Commands.took`. */
+  /**
+   * Sends a command to a node, which may be this one, and sets its `place`. Its result is passed to `Commands.took`.
+   */
   send(node: number, request: RoutedRequest, nowMs: number): void;
+  /** The distance from the command at `place` to the next one for the node, or 0 if they cannot share a message. */
+  gapAfter(node: number, place: number): number;
+  /** Whether the node is known to have the feature `pipelines`. */
+  keepsOrder(node: number): boolean;
+  /** Whether no member is known to lack that feature. */
+  allKeepOrder(): boolean;
+  /** Schedules a call of `endTurn`. */
+  wake(): void;
   /**
    * Prepares to serve a command without the leader. Returns `'never'` if only a leader can run the command, and
    * `'later'` if this node's store of hinted writes is unavailable at the moment.
@@ -92,6 +106,8 @@ export class Commands {
    * leader.
    */
   readonly #behindHints = new Set<number>();
+  /** The requests that have become the first of their chains in this event-loop turn, and have yet to start. */
+  readonly #due: RoutedRequest[] = [];
   #count = 0;
 
   constructor(parts: CommandsParts) {
@@ -133,9 +149,15 @@ export class Commands {
     request.sentMs = request.receivedMs;
     this.#open.add(request.count, request);
     this.#expireBy(request.deadlineMs);
-    if (demand.weak?.isFallback === false && this.#weaken(request)) return;
-    if (!this.holds(partition) && this.#go(request)) return;
-    if (!this.#doWithout(request)) this.#hold(request);
+    if (request.previous === undefined) return this.#start(request);
+    link(request, request.previous);
+    this.#startWithPrevious(request);
+  }
+
+  /** See `LeaderApi.mayFollow`. */
+  mayFollow(request: RoutedRequest): boolean {
+    if (request.isOver || request.next !== undefined || !this.#parts.allKeepOrder()) return false;
+    return request.attempt === 0 || this.#gapAfter(request) > 0;
   }
 
   /**
@@ -164,14 +186,17 @@ export class Commands {
     switch (what) {
       case 'answered':
         if (!isCopyCount(request)) this.#silence.answered(request.sentMs);
-        return this.#end(request, { outcome: 'answered', reply, disks: demand.disks });
+        return this.#endInOrder(request, { outcome: 'answered', reply, disks: demand.disks });
       case 'done':
-        return this.#end(request, { outcome: 'done', disks: demand.disks });
+        return this.#endInOrder(request, { outcome: 'done', disks: demand.disks });
       case 'unknown':
-        return this.#end(request, unknownOutcome('the leader changed while the command was in progress'));
+        return this.#endInOrder(request, lostInFailover(request));
       case 'left':
-        request.isAgain = true;
-        return this.#hold(request);
+        return this.#holdForRetry(request);
+      case 'behind':
+        this.#hold(request);
+        if (request.previous === undefined) this.goOn(partition);
+        return;
       case 'running':
         return this.#running(request);
       case 'short':
@@ -224,7 +249,7 @@ export class Commands {
     const silent = new Set<number>();
     this.#open.forEach((request) => {
       const { at, partition, sentMs, weak } = request;
-      if (weak !== undefined) return;
+      if (weak !== undefined || (at === undefined && request.previous !== undefined)) return;
       if (at !== undefined && at !== node && busy.isBusy(at, nowMs)) this.#silence.heard(at);
       // A `WAIT` request may be delayed by a slow follower, so its delay does not show that the leader is unresponsive.
       const awaitsFollower = at !== undefined && isCopyCount(request);
@@ -243,9 +268,14 @@ export class Commands {
     for (const partition of silent) this.#parts.suspect(partition);
   }
 
-  /** Advances the commands that were waiting for hints to be delivered or stored, or for records to be fetched. */
+  /** Advances the commands that were waiting for earlier ones, for hints, or for records to be fetched. */
   endTurn(nowMs: number): void {
     for (const weak of this.#weak) weak.goOn(nowMs);
+    if (this.#due.length > 0) {
+      // A request that ends at once adds its successor to the list.
+      for (const request of this.#due) if (!request.isOver) this.#start(request);
+      this.#due.length = 0;
+    }
     if (this.#behindHints.size === 0) return;
     const partitions = [...this.#behindHints];
     this.#behindHints.clear();
@@ -262,49 +292,117 @@ export class Commands {
     for (const request of held) if (!request.isOver && !leaves(request, !this.holds(partition))) this.#hold(request);
   }
 
+  /** Starts a request that follows no other. */
+  #start(request: RoutedRequest): void {
+    if (request.demand.weak?.isFallback === false && this.#weaken(request)) return;
+    if (!this.holds(request.partition) && this.#go(request)) return;
+    if (!this.#doWithout(request)) this.#hold(request);
+  }
+
+  /** Starts as many of the requests behind one that has just started as can go with it. */
+  #startSuccessors({ next }: RoutedRequest): void {
+    for (let later = next; later !== undefined && this.#startWithPrevious(later); ) later = later.next;
+  }
+
+  /** Starts a request in the same way as its predecessor. Returns false if it must wait until that one has ended. */
+  #startWithPrevious(request: RoutedRequest): boolean {
+    const { previous } = request;
+    if (previous === undefined || request.at !== undefined || request.weak !== undefined) return false;
+    if (previous.weak !== undefined) return this.#mayDoWithout(request) && this.#beginWeak(request);
+    const gap = previous.partition === request.partition ? this.#gapAfter(previous) : 0;
+    if (gap === 0 || previous.at !== this.#destinationOf(request)) return false;
+    const batch = (previous.batch ??= new Batch(previous));
+    if (!batch.hasRoomFor(request)) return false;
+    // The hint of a write that may have run has the timestamp of its sending, and could lose to the earlier write.
+    if (request.writes && batch.writes(request.keys)) request.mayBeWeak = false;
+    batch.add(request);
+    request.batch = batch;
+    request.deadlineMs = Math.max(request.deadlineMs, previous.deadlineMs);
+    this.#send(request, previous.at as number, gap);
+    return true;
+  }
+
+  /** The `gap` of a command that follows this request now, or 0 if they cannot be sent together. */
+  #gapAfter({ at, isOver, place }: RoutedRequest): number {
+    const parts = this.#parts;
+    return at === undefined || isOver || !parts.keepsOrder(at) || !parts.allKeepOrder() ? 0 : parts.gapAfter(at, place);
+  }
+
   /** Sends a request to the leader. Returns false if it must keep waiting, as when no leader is known or reachable. */
   #go(request: RoutedRequest): boolean {
-    const { counts, node, routes } = this.#parts;
-    const { body, partition, writes } = request;
+    const to = this.#destinationOf(request);
+    if (to === undefined) return false;
+    if (request.isAgain && !this.#parts.keepsOrder(to) && laterWriteStamp(request) > 0) {
+      // A leader of an earlier release could run the command again, after the later write.
+      this.#end(request, lostInFailover(request));
+      return true;
+    }
+    request.batch = undefined;
+    this.#send(request, to, 0);
+    if (request.next !== undefined) this.#startSuccessors(request);
+    return true;
+  }
+
+  /** The node to which the request may be sent now, if any. */
+  #destinationOf(request: RoutedRequest): number | undefined {
+    const { partition } = request;
     // A request whose consistency level is local to this data centre is not sent to the leader. The majority that
     // commits the leader's writes may include no replica in this data centre. Instead, the request waits until this
     // node can serve it directly from the replicas.
-    if (request.mayBeWeak && request.demand.weak?.isSloppy === false) return false;
-    const to = routes.to(partition);
-    if (to === undefined) return false;
-    if (!this.#parts.hints().areDelivered(partition, request.afterHint)) {
-      this.#behindHints.add(partition);
-      return false;
-    }
+    if (request.mayBeWeak && request.demand.weak?.isSloppy === false) return undefined;
+    const to = this.#parts.routes.to(partition);
+    if (to === undefined || this.#parts.hints().areDelivered(partition, request.afterHint)) return to;
+    this.#behindHints.add(partition);
+    return undefined;
+  }
+
+  #send(request: RoutedRequest, to: number, gap: number): void {
+    const { counts, node } = this.#parts;
+    const { body, writes } = request;
     const nowMs = this.#parts.sendTimeMs(to);
     const mostMs = writes && request.mayBeWeak ? LEADER_PATIENCE_MS + busyMsFor(body.length) : Number.POSITIVE_INFINITY;
     const withinMs = Math.max(0, Math.floor(Math.min(request.deadlineMs - nowMs, mostMs)));
     if (request.attempt === 0 && body.length > 0)
       counts.routed(writes ? 'write' : 'read', to === node ? 'here' : 'forwarded');
     if (writes && !request.isAgain) request.firstSent = this.#parts.stamp();
+    else if (!writes && request.isAgain) request.firstSent = laterWriteStamp(request);
     request.at = to;
+    request.gap = gap;
     request.attempt += 1;
     request.sentMs = this.#silence.awakeMs;
     request.beginByMs = nowMs + withinMs;
     request.withinMs = withinMs;
     this.#parts.send(to, request, nowMs);
-    return true;
   }
 
   /** Serves or rejects a command for which no leader is available. Returns false if it should keep waiting. */
   #doWithout(request: RoutedRequest): boolean {
-    const { clock, routes } = this.#parts;
-    const { partition } = request;
-    const isCutOff = !routes.hasMajority(partition, LEADER_PATIENCE_MS) && routes.to(partition) === undefined;
-    const hasWaited = this.#silence.awakeMs - request.receivedMs >= LEADER_PATIENCE_MS;
-    if (!isCutOff && !hasWaited && request.demand.weak?.isFallback !== false) return false;
-    if (clock.monotonicMs() >= request.strayUntilMs && this.#weaken(request)) return true;
-    if (!isCutOff || request.mayBeWeak || request.mayHaveWritten) return false;
+    if (this.#mayDoWithout(request) && this.#weaken(request)) return true;
+    if (!this.#isCutOff(request.partition) || request.mayBeWeak || request.mayHaveWritten) return false;
     this.#end(request, unavailable(request, NO_MAJORITY));
     return true;
   }
 
+  #mayDoWithout({ demand, partition, receivedMs, strayUntilMs }: RoutedRequest): boolean {
+    const hasWaited = this.#silence.awakeMs - receivedMs >= LEADER_PATIENCE_MS;
+    const isTime = hasWaited || demand.weak?.isFallback === false || this.#isCutOff(partition);
+    return isTime && this.#parts.clock.monotonicMs() >= strayUntilMs;
+  }
+
+  #isCutOff(partition: number): boolean {
+    const { routes } = this.#parts;
+    return !routes.hasMajority(partition, LEADER_PATIENCE_MS) && routes.to(partition) === undefined;
+  }
+
+  /** Starts to serve a request without the leader, and its successors too. Returns false if that is not possible. */
   #weaken(request: RoutedRequest): boolean {
+    if (!this.#beginWeak(request)) return false;
+    this.#startSuccessors(request);
+    return true;
+  }
+
+  #beginWeak(request: RoutedRequest): boolean {
+    if (request.mayBeWeak && !keepsOrderWithoutLeader(request)) return false;
     const weak = request.mayBeWeak ? this.#parts.weaken(request, (outcome) => this.#end(request, outcome)) : 'never';
     if (weak === 'never') request.mayBeWeak = false;
     if (typeof weak === 'string') return false;
@@ -316,11 +414,6 @@ export class Commands {
   }
 
   #running(request: RoutedRequest): void {
-    // The first report of a read may only mean that it waits for the disk, which does not extend its deadline.
-    if (!request.writes && !request.wasDelayed) {
-      request.wasDelayed = true;
-      return;
-    }
     request.sentMs = this.#silence.awakeMs;
     request.deadlineMs = Math.max(request.deadlineMs, this.#parts.clock.monotonicMs() + EXTENSION_MS);
   }
@@ -340,11 +433,16 @@ export class Commands {
     this.#end(request, rejected('unavailable', text));
   }
 
+  /** Makes a request wait whose last attempt has not run. The requests that were sent behind it have not run either. */
   #hold(request: RoutedRequest): void {
+    for (let sent: RoutedRequest | undefined = request; sent?.at !== undefined; sent = sent.next) {
+      sent.at = undefined;
+      sent.earlyOutcome = undefined;
+    }
+    if (request.previous !== undefined) return;
     const { partition } = request;
     const held = this.held.get(partition) ?? [];
     this.held.set(partition, held);
-    request.at = undefined;
     let at = held.length;
     while (at > 0 && (held[at - 1] as RoutedRequest).count > request.count) at -= 1;
     held.splice(at, 0, request);
@@ -355,12 +453,39 @@ export class Commands {
    * retry, because that node may already have run it.
    */
   #takeBack(request: RoutedRequest): void {
-    request.isAgain = true;
     if (request.writes) request.strayUntilMs = request.beginByMs;
+    this.#holdForRetry(request);
+  }
+
+  /** Makes a request wait whose last attempt may have run, and with it those that were sent behind it. */
+  #holdForRetry(request: RoutedRequest): void {
+    request.isAgain = true;
+    for (let later = request.next; later?.at !== undefined; later = later.next) {
+      later.isAgain = true;
+      if (later.writes) later.strayUntilMs = later.beginByMs;
+    }
     this.#hold(request);
   }
 
+  #endInOrder(request: RoutedRequest, outcome: RequestOutcome): void {
+    if (request.previous === undefined) this.#end(request, outcome);
+    else request.earlyOutcome = outcome;
+  }
+
+  /** Ends a request, and the following ones whose results have waited for it. */
   #end(request: RoutedRequest, outcome: RequestOutcome): void {
+    let first = this.#endOne(request, outcome);
+    while (first?.earlyOutcome !== undefined) first = this.#endOne(first, first.earlyOutcome);
+    if (first === undefined) return;
+    this.#expireBy(first.deadlineMs);
+    if (first.at !== undefined || first.weak !== undefined) return;
+    first.sentMs = this.#silence.awakeMs;
+    this.#due.push(first);
+    this.#parts.wake();
+  }
+
+  /** Returns the request that has become the first of its chain, if any. */
+  #endOne(request: RoutedRequest, outcome: RequestOutcome): RoutedRequest | undefined {
     request.isOver = true;
     this.#open.take(request.count);
     if (request.weak !== undefined) {
@@ -368,6 +493,20 @@ export class Commands {
       this.#weak.delete(request.weak);
     }
     this.#report(request, outcome);
+    const { previous, next } = request;
+    if (previous === undefined && next === undefined) return undefined;
+    unlink(request);
+    if (next !== undefined) this.#passOn(request, next, outcome);
+    return previous === undefined ? next : undefined;
+  }
+
+  /** Updates the successor of a request that has ended, as if it had only now arrived. */
+  #passOn(ended: RoutedRequest, next: RoutedRequest, { outcome }: RequestOutcome): void {
+    const afterHint = ended.weak === undefined ? ended.afterHint : this.#parts.hints().serial;
+    next.afterHint = Math.max(next.afterHint, afterHint);
+    if (next.earlyOutcome !== undefined || (outcome !== 'answered' && outcome !== 'done')) return;
+    next.deadlineMs = Math.max(next.deadlineMs, this.#parts.clock.monotonicMs() + next.timeoutMs);
+    if (ended.weak === undefined) next.receivedMs = this.#silence.awakeMs;
   }
 
   #report(request: RoutedRequest, outcome: RequestOutcome): void {
@@ -386,6 +525,7 @@ export class Commands {
   #expire(): void {
     const nowMs = this.#parts.clock.monotonicMs();
     this.#open.forEach((request) => {
+      if (request.previous !== undefined) return;
       if (request.deadlineMs <= nowMs) this.#extendIfBusy(request, nowMs);
       if (request.deadlineMs > nowMs) this.#expireBy(request.deadlineMs);
       else this.#end(request, request.mayHaveWritten ? TIMED_OUT : unavailable(request, NO_LEADER));
@@ -420,6 +560,11 @@ class Expiry extends Deadline {
 
 function unavailable({ writes }: RoutedRequest, why: string): RequestOutcome {
   return rejected('unavailable', writes ? `${why}; nothing was written` : why);
+}
+
+/** The outcome of a request that may have run at an earlier leader, and must not run again. */
+function lostInFailover({ writes }: RoutedRequest): RequestOutcome {
+  return writes ? unknownOutcome(LEADER_CHANGED) : rejected('unavailable', LEADER_CHANGED);
 }
 
 function endOf(writes: boolean, outcome: RequestOutcome): EndedHow {

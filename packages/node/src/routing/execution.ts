@@ -10,7 +10,8 @@
  *    It then stays deleted even if the next leader's clock is behind.
  * 5. A long script or command runs outside this class, on held keys. It is then executed again, and applies its
  *    writes in one turn. Meanwhile the senders of waiting commands get reports, which extend their deadlines.
- * 6. Reads run in the order of their arrival, except those that are reported as running.
+ * 6. A command that follows another in its message runs only if that one has run. Otherwise it is returned, and the
+ *    sender keeps the order. A write replicates the replies of the commands before it (`unlogged-replies.ts`).
  * 7. A retry continues the work of an earlier attempt that is still running here, or that has just finished too late.
  */
 import { ByteRange } from '@torc/base/byte-range';
@@ -28,6 +29,7 @@ import { ExpiredDeletes } from './expired-deletes.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
 import type { Routes } from './routes.ts';
 import { SerialMap } from './serial-map.ts';
+import { UnloggedReplies, unchangedId } from './unlogged-replies.ts';
 
 export interface ExecutionParts {
   readonly node: NodeParts;
@@ -86,13 +88,18 @@ export class Execution {
   /** The bodies of commands whose wait ended after their time limit, by request id. */
   readonly #finishedLate = new Map<string, Uint8Array>();
   readonly #repeatsScripts: boolean;
+  readonly #overtakesPaused: boolean;
+  readonly #dropsUnlogged: boolean;
   #isReportDue = false;
   #tokens = 0;
 
   constructor(parts: ExecutionParts) {
     this.#parts = parts;
     this.expiredDeletes = new ExpiredDeletes(parts.node, (partition, work) => this.#write(partition, work));
-    this.#repeatsScripts = parts.node.ports.probe.planted('script-runs-twice-after-failover');
+    const { probe } = parts.node.ports;
+    this.#repeatsScripts = probe.planted('script-runs-twice-after-failover');
+    this.#overtakesPaused = probe.planted('pipeline-overtakes-paused-command');
+    this.#dropsUnlogged = probe.planted('pipelined-read-runs-again-after-write');
   }
 
   get servesAny(): boolean {
@@ -113,11 +120,31 @@ export class Execution {
 
   /**
    * Runs a command, and returns the monotonic time at its end. The caller passes that as `nowMs` for the next command,
-   * which saves a clock read.
+   * which saves a clock read. `previous` is the command that it follows, which arrived in the same event-loop turn.
    */
-  execute(request: ForwardedRequest, nowMs: number): number {
+  execute(request: ForwardedRequest, nowMs: number, previous?: ForwardedRequest): number {
+    if (previous !== undefined && !this.#follows(request, previous)) {
+      request.end('behind');
+      return nowMs;
+    }
     const mayBeKnown = request.attempt > 1 && (this.#loading.size > 0 || this.#finishedLate.size > 0);
     return mayBeKnown && this.#joinsEarlierAttempt(request) ? nowMs : this.#start(request, nowMs);
+  }
+
+  /** Prepares a command to run after the one before it in its chain. Returns false if it must not run yet. */
+  #follows(request: ForwardedRequest, previous: ForwardedRequest): boolean {
+    if (previous.progress === 'paused') {
+      request.progress = 'paused';
+      this.#parts.runner().preload(request.body);
+      return this.#overtakesPaused;
+    }
+    if (previous.progress === 'stopped') return false;
+    const unlogged =
+      previous.progress === 'unchanged' ? (previous.unlogged ?? new UnloggedReplies()) : previous.unlogged;
+    if (previous.progress === 'unchanged') unlogged?.add(previous, previous.reply.view());
+    request.unlogged = unlogged;
+    if (unlogged === undefined || !request.writes) return true;
+    return !unlogged.areTooLarge && this.#mayKeep(unlogged.longestBytes);
   }
 
   /** Lets a retry take over the work of an earlier attempt. Returns true if that work is still in progress. */
@@ -233,11 +260,15 @@ export class Execution {
     let number: number;
     if (hasChanges) {
       const id = this.#repeatsScripts && result?.ranScript === true ? undefined : request;
-      number = leadership.wrote(partition, changes, id, result && this.#keptReply(result));
+      const others = this.#dropsUnlogged ? undefined : request.unlogged?.replies;
+      number = leadership.wrote(partition, changes, id, result && this.#keptReply(result), others);
+      request.unlogged = undefined;
       appends.wrote(copies.batch, number);
     } else number = appends.appendOf(result?.pendingBatch ?? 0);
-    if (expired === undefined) this.#answerAfter(leadership, request, { number, hasChanges, endedMs });
-    else this.#answerAfterDeleting(leadership, request, { number, hasChanges, endedMs }, expired);
+    const ran = { number, hasChanges, endedMs };
+    if (expired === undefined) this.#answerAfter(leadership, request, ran);
+    else this.#answerAfterDeleting(leadership, request, ran, expired);
+    if (result?.wantsResend === true) request.progress = 'stopped';
     return endedMs;
   }
 
@@ -252,8 +283,10 @@ export class Execution {
     const { partition } = request;
     if (hasChanges) {
       request.number = number;
+      request.progress = 'logged';
       leadership.whenWritten(partition, number, this.#token(request));
     } else if (leadership.canRun(partition)) {
+      request.progress = 'unchanged';
       const isStrict = isConfirmed(request.level);
       // A read that has nothing to wait for can be answered at once, unless it comes from this node's own client. A
       // synchronous reply would make that client's next command start re-entrantly, inside this call.
@@ -270,8 +303,13 @@ export class Execution {
   /** Returns the reply to replicate with a command's changes, if a retry needs it and it is not too long. */
   #keptReply({ isForeseen, keepsLongReply, reply }: CommandResult): Uint8Array | undefined {
     if (isForeseen) return undefined;
-    const fits = reply.length <= LEADER_LIMITS.shortReplyBytes || (keepsLongReply && this.#parts.allSupportScripts());
+    const fits = keepsLongReply ? this.#mayKeep(reply.length) : reply.length <= LEADER_LIMITS.shortReplyBytes;
     return fits ? reply.view() : undefined;
+  }
+
+  /** Whether all followers accept a replicated reply of this size. */
+  #mayKeep(replyBytes: number): boolean {
+    return replyBytes <= LEADER_LIMITS.shortReplyBytes || this.#parts.allSupportScripts();
   }
 
   /** Whether enough followers are caught up for the request's level. If not, the request ends. */
@@ -338,7 +376,7 @@ export class Execution {
 
   #suspend(id: string, request: ForwardedRequest): void {
     this.#loading.set(id, request);
-    if (!request.writes && !request.isReported && this.#parts.allSupportScripts()) request.reportRunning();
+    request.progress = 'paused';
   }
 
   #keepForRetry(id: string, body: Uint8Array): void {
@@ -393,13 +431,20 @@ export class Execution {
    * false.
    */
   #isNew(leadership: Leadership, request: ForwardedRequest): boolean {
-    if (!(request.writes && request.isAgain)) return true;
-    const { was, number, reply } = leadership.earlier(request.partition, request, request.firstSent);
-    if (was === 'done') {
+    const { firstSent, isAgain, partition, writes } = request;
+    if (!isAgain || (!writes && firstSent === 0)) return true;
+    const asWrite = leadership.earlier(partition, request, firstSent);
+    const { was, number, reply } =
+      asWrite.was === 'done' ? asWrite : leadership.earlier(partition, unchangedId(request), firstSent);
+    if (was === 'new') return true;
+    request.progress = 'logged';
+    // The result `done` would say that the command has changed data.
+    if (was === 'lost' || (reply.length === 0 && asWrite.was !== 'done')) request.end('unknown');
+    else {
       request.ranEarlier(number, reply);
-      leadership.whenWritten(request.partition, number, this.#token(request));
-    } else if (was === 'lost') request.end('unknown');
-    return was === 'new';
+      leadership.whenWritten(partition, number, this.#token(request));
+    }
+    return false;
   }
 
   #token(request: ForwardedRequest): number {

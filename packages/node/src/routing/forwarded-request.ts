@@ -7,6 +7,7 @@ import type { Level } from '@torc/base/level';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import type { CommandResult } from '../request.ts';
 import type { EndKind, SentCommand, SentEnd } from './command-codec.ts';
+import type { UnloggedReplies } from './unlogged-replies.ts';
 
 /** The node that forwarded a message of commands. All commands in the message share one instance. */
 export interface Sender {
@@ -45,8 +46,16 @@ export class ForwardedRequest implements RequestId, SentEnd {
   withinMs: number;
   /** Whether the command is a write that its sender may turn into a hint. Determined when first needed. */
   mayBecomeHint: boolean | undefined = undefined;
-  /** Whether `reportRunning` has been called. */
-  isReported = false;
+  /**
+   * How far the command has got, which decides whether the next one of its chain may run:
+   * - `stopped`: it has not run, or its sender must react first.
+   * - `paused`: it, or a command before it, waits for the disk or a long run.
+   * - `unchanged`: it has run and changed nothing, so it is not in the request log.
+   * - `logged`: it does not run again.
+   */
+  progress: 'stopped' | 'paused' | 'unchanged' | 'logged' = 'stopped';
+  /** The replies of the `unchanged` commands directly before this one in its chain. */
+  unlogged: UnloggedReplies | undefined = undefined;
   what: EndKind = 'answered';
   reply: ByteRange = NO_RANGE;
   leader = 0;
@@ -108,7 +117,6 @@ export class ForwardedRequest implements RequestId, SentEnd {
 
   /** Tells the sender that the request is still in progress. */
   reportRunning(): void {
-    this.isReported = true;
     this.#sender.onEnd({ count: this.count, attempt: this.attempt, what: 'running', reply: NO_RANGE, leader: 0 });
   }
 

@@ -68,6 +68,8 @@ class Lane {
   readonly commands: Run[] = [];
   readonly results: Run[] = [];
   isQueued = false;
+  /** The number of commands so far. */
+  sentCount = 0;
 
   constructor(node: number) {
     this.node = node;
@@ -93,13 +95,25 @@ export class Forwarding {
    * all commands of a batch use the time at which the batch was started.
    */
   sendTimeMs(to: number): number {
-    return this.#openRun(to).sinceMs;
+    return this.#openRun(this.#queue(to)).sinceMs;
   }
 
-  send(to: number, command: SentCommand): void {
-    const run = this.#openRun(to);
+  /** Returns the command's place among all commands for this peer. */
+  send(to: number, command: SentCommand): number {
+    const lane = this.#queue(to);
+    const run = this.#openRun(lane);
     writeCommand(run.writer, command);
     run.counts.push(command.count);
+    lane.sentCount += 1;
+    return lane.sentCount - 1;
+  }
+
+  /** The distance from the command at `place` to the next one for this peer, or 0 if they cannot share a message. */
+  gapAfter(to: number, place: number): number {
+    const lane = this.#lanes.get(to);
+    if (lane === undefined) return 0;
+    const gap = lane.sentCount - place;
+    return gap <= (withRoom(lane.commands)?.counts.length ?? 0) ? gap : 0;
   }
 
   answer(to: number, end: SentEnd): void {
@@ -174,8 +188,7 @@ export class Forwarding {
     }
   }
 
-  #openRun(to: number): Run {
-    const { commands } = this.#queue(to);
+  #openRun({ commands }: Lane): Run {
     let run = withRoom(commands);
     if (run === undefined) {
       run = this.#addRun(commands);

@@ -9,7 +9,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
-import { SCRIPTS } from '@torc/base/ports/transport';
+import { PIPELINES, SCRIPTS } from '@torc/base/ports/transport';
 import type { Leadership } from '@torc/cluster/leadership';
 import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { Notice } from '@torc/cluster/replication/outbox';
@@ -76,6 +76,7 @@ const FETCH = {
   writes: false,
   isAgain: false,
   isFetch: true,
+  gap: 0,
 } as const;
 
 /**
@@ -98,6 +99,10 @@ export class Router implements LeaderApi, ReplicationObserver {
   readonly #weakHost: WeakHost;
   readonly #pause: LayoutPause;
   readonly #callers = new Map<number, Caller>();
+  /** The commands that this node has sent to itself in this event-loop turn, which count as one message. */
+  #ownRequests: ForwardedRequest[] = [];
+  /** The number of such commands in earlier turns. */
+  #earlierOwnCount = 0;
   #runner: CommandRunner | undefined;
   readonly #onUnsent = (to: number, counts: readonly number[]): void => this.#commands.unsent(to, counts);
   readonly #partitionOf = (named: number): number =>
@@ -132,11 +137,12 @@ export class Router implements LeaderApi, ReplicationObserver {
         parts.leadership()?.hints ?? { serial: Infinity, areDelivered: () => parts.copies.hinted.count === 0 },
       sendTimeMs: (to) => (to === node ? clock.monotonicMs() : this.#forwarding.sendTimeMs(to)),
       send: (to, request, sentMs) => {
-        if (to !== node) return this.#forwarding.send(to, request);
-        const sender = { node, life: parts.life, sentMs, onEnd };
-        this.#execution.execute(new ForwardedRequest(sender, request, request.partition), sentMs);
-        parts.wake();
+        if (to !== node) request.place = this.#forwarding.send(to, request);
+        else this.#runOwn({ node, life: parts.life, sentMs, onEnd }, request);
       },
+      gapAfter: (to, place) => (to === node ? this.#ownGapAfter(place) : this.#forwarding.gapAfter(to, place)),
+      keepsOrder: (to) => to === node || peers.knownFeatures.has(to, PIPELINES),
+      allKeepOrder: () => peers.knownFeatures.lacking(PIPELINES).length === 0,
       weaken: (request, onWeakEnd) => this.#weaken(request, onWeakEnd),
       suspect: (partition) => parts.leadership()?.suspect(partition, clock.monotonicMs()),
     });
@@ -230,6 +236,10 @@ export class Router implements LeaderApi, ReplicationObserver {
     this.#parts.wake();
   }
 
+  mayFollow(request: RoutedRequest): boolean {
+    return this.#commands.mayFollow(request);
+  }
+
   /** Deletes the key's values that have expired at `cutoffMs`. See `Execution.expire`. */
   expire(partition: number, key: EngineKey, cutoffMs: number): ExpireOutcome {
     return this.#execution.expire(partition, key, cutoffMs);
@@ -268,6 +278,8 @@ export class Router implements LeaderApi, ReplicationObserver {
     this.#execution.endTurn(nowMs);
     this.#commands.endTurn(nowMs);
     this.#forwarding.flush(nowMs, this.#onUnsent);
+    this.#earlierOwnCount += this.#ownRequests.length;
+    if (this.#ownRequests.length > 0) this.#ownRequests = [];
   }
 
   onRollBack(): void {
@@ -298,6 +310,21 @@ export class Router implements LeaderApi, ReplicationObserver {
       leadership: () => leaders.leadership,
       wake: () => leaders.wake(),
     };
+  }
+
+  /** Runs a command of this node's own client. Its result may be reported before this returns. */
+  #runOwn(sender: Sender, request: RoutedRequest): void {
+    const own = this.#ownRequests;
+    const previous = request.gap === 0 ? undefined : own[own.length - request.gap];
+    const forwarded = new ForwardedRequest(sender, request, request.partition);
+    request.place = this.#earlierOwnCount + own.length;
+    own.push(forwarded);
+    this.#execution.execute(forwarded, sender.sentMs, previous);
+    this.#parts.wake();
+  }
+
+  #ownGapAfter(place: number): number {
+    return place < this.#earlierOwnCount ? 0 : this.#earlierOwnCount + this.#ownRequests.length - place;
   }
 
   /**
@@ -336,8 +363,11 @@ export class Router implements LeaderApi, ReplicationObserver {
     const sender: Sender = { node: from, life, sentMs, onEnd };
     let nowMs = receivedMs;
     let writes = 0;
+    const requests: ForwardedRequest[] = [];
     for (const command of commands) {
       const request = new ForwardedRequest(sender, command, this.#partitionOf(command.arc));
+      const previous = command.gap === 0 ? undefined : requests[requests.length - command.gap];
+      requests.push(request);
       if (command.writes) writes += 1;
       if (command.isFetch) {
         this.#fetch(request);
@@ -357,7 +387,7 @@ export class Router implements LeaderApi, ReplicationObserver {
       // timestamp.
       this.#parts.node.stamps.adopt(command.firstSent, SKEW_MS);
       if (command.body.length > 0) this.counts.routed(command.writes ? 'write' : 'read', 'for-peer');
-      nowMs = this.#execution.execute(request, nowMs);
+      nowMs = this.#execution.execute(request, nowMs, previous);
     }
     this.#parts.affinity.served(from, commands.length, writes);
   }
@@ -433,7 +463,7 @@ export class Router implements LeaderApi, ReplicationObserver {
       nextId: () => this.#commands.nextId(),
       standInsOf: (partition) => parts.partitions().standInsOf(partition),
       fetch: (to, count, arc, body, isStandIn) =>
-        this.#forwarding.send(to, { ...(isStandIn ? STAND_IN_FETCH : FETCH), count, arc, body }),
+        void this.#forwarding.send(to, { ...(isStandIn ? STAND_IN_FETCH : FETCH), count, arc, body }),
     };
   }
 }

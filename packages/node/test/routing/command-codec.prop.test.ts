@@ -19,21 +19,24 @@ import {
 const number = fc.maxSafeNat();
 const bytes = fc.uint8Array({ maxLength: 40 });
 
-const commands = fc.array(
-  fc.record({
-    count: number,
-    arc: number,
-    firstSent: number,
-    attempt: number,
-    withinMs: number,
-    level: fc.constantFrom(...(['one', 'each_quorum', 1, 16] as const)),
-    writes: fc.boolean(),
-    isFetch: fc.boolean(),
-    isAgain: fc.boolean(),
-    body: bytes,
-  }),
-  { maxLength: 5 },
-);
+const commands = fc
+  .array(
+    fc.record({
+      count: number,
+      arc: number,
+      firstSent: number,
+      attempt: number,
+      withinMs: number,
+      gap: number,
+      level: fc.constantFrom(...(['one', 'each_quorum', 1, 16] as const)),
+      writes: fc.boolean(),
+      isFetch: fc.boolean(),
+      isAgain: fc.boolean(),
+      body: bytes,
+    }),
+    { maxLength: 5 },
+  )
+  .map((list) => list.map((command, index) => ({ ...command, gap: command.gap % (index + 1) })));
 
 const results = fc.array(
   fc.record({
@@ -85,6 +88,13 @@ test('commands and results come back as they were', () => {
     }),
     { seed: 2, numRuns: 300 },
   );
+});
+
+test('a command cannot follow one that is not in its message', () => {
+  const [first] = fc.sample(commands, { seed: 3, numRuns: 4 }).flat();
+  const list = [{ ...(first ?? assert.fail()), gap: 1 }];
+  const encoded = encodeCommands({ type: 'commands', life: 3, sentMs: 4, commands: list });
+  assert.throws(() => decodeCommandMessage(encoded), /not in the message/);
 });
 
 test('bytes that are no message are refused before anything is made for what they claim', () => {

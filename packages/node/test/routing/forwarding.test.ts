@@ -16,6 +16,7 @@ const HEAD = {
   level: 'quorum',
   writes: false,
   isAgain: false,
+  gap: 0,
 } as const;
 
 class World {

@@ -108,7 +108,7 @@ export class Dispatcher {
     const ring = this.#ring;
     this.#call.node.announceBusy(sizeOf(this.#call, command));
     if (ring.any && ring.waitsBehind(command)) this.#decoder.rewind();
-    else if (!ring.followsReads && this.#beginsLocally(command, local)) {
+    else if (!ring.followsPending && this.#beginsLocally(command, local)) {
       const { broker } = this.#call.node;
       broker.deferEvents();
       const hasRun = this.#runHere(command);

@@ -22,6 +22,8 @@ export function meddled(real: LeaderApi, actor: number): MeddledLeaders {
         (outcome) => request.onEnd(outcome),
         () => real.run(request),
       ),
+    // An intercepted request may never reach the router, so none can follow it.
+    mayFollow: () => false,
     partitionAt: (db, position) => real.partitionAt(db, position),
     arcAt: (db, position) => real.arcAt(db, position),
     admits: (partition, db) => real.admits(partition, db),

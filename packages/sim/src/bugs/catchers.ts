@@ -30,6 +30,7 @@ import { runHinderedMoves } from './hindered-moves.ts';
 import { runHintedCollections } from './hinted-collections.ts';
 import { runLeavingMember } from './leaving-member.ts';
 import { runPatchingRing } from './patching-ring.ts';
+import { runPipeliningRing } from './pipelining-ring.ts';
 import { runPublishingRing } from './publishing-ring.ts';
 import { runReturningFollower } from './returning-follower.ts';
 import { runOutdatedSwitch, runSwitchingRing } from './switching-ring.ts';
@@ -126,6 +127,12 @@ const blockingRun: Catcher = {
   name: 'blocking run: no lost element or wake-up',
   cost: 1,
   run: async (seed, planted) => (await runBlockingRing({ seed, planted, faults: ['crash'] })).violations,
+};
+
+const pipeliningRun: Catcher = {
+  name: 'pipeline run: commands take effect in order',
+  cost: 1,
+  run: async (seed, planted) => (await runPipeliningRing({ seed, planted })).violations,
 };
 
 const scriptingRun: Catcher = {
@@ -415,6 +422,8 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'two-takes-at-once': blockingRun,
   'waiter-not-renewed': blockingRun,
   'long-reply-not-kept': blockingRun,
+  'pipeline-overtakes-paused-command': pipeliningRun,
+  'pipelined-read-runs-again-after-write': pipeliningRun,
 };
 
 export interface Catch {

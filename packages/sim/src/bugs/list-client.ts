@@ -39,7 +39,7 @@ export function faultOf({ running: { node } }: SimMember, db: number, key: strin
   }
 }
 
-function replyText(reply: Reply): string {
+export function replyText(reply: Reply): string {
   if (reply instanceof ErrorReply) return reply.text;
   if (reply instanceof Uint8Array) return textOf(reply);
   if (Array.isArray(reply)) return (reply as readonly Reply[]).map(replyText).join(' ');

@@ -2,6 +2,8 @@
  * The ring used by the scripted checks for planted bugs: members `a1`, `a2`, … in one data centre, with three replicas
  * per partition.
  */
+import { withUnshardedClass } from '@torc/cluster/moves/unsharded-class';
+import { withLayout } from '@torc/cluster/topology/database-layout';
 import { ClusterWorld, topologyOf, type ClusterWorldOptions } from '../cluster/cluster-world.ts';
 import { SimProbe, type SimProbeOptions } from '../probe.ts';
 import { SimRandom } from '../random.ts';
@@ -14,25 +16,29 @@ export interface SmallRing {
 }
 
 type Options = Pick<SimProbeOptions, 'always' | 'planted'> &
+  Partial<Pick<SimProbeOptions, 'cruelty'>> &
   Pick<ClusterWorldOptions, 'engineScale' | 'lingersMs' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'> & {
     /** The rack of each member. */
     readonly racks: readonly string[];
     readonly partitionBits: number;
     readonly buckets?: readonly string[];
+    /** The numbers of the unsharded databases. */
+    readonly unsharded?: readonly number[];
     readonly predatesCollections?: boolean;
   };
 
 export function smallRing(seed: number, name: string, options: Options): SmallRing {
-  const { racks, partitionBits, buckets = ['default'] } = options;
+  const { racks, partitionBits, buckets = ['default'], unsharded } = options;
   const random = new SimRandom(seed).fork(name);
-  const probe = new SimProbe({ ...options, random: random.fork('probe'), cruelty: 0.1 });
-  const topology = topologyOf({
+  const probe = new SimProbe({ cruelty: 0.1, ...options, random: random.fork('probe') });
+  const sharded = topologyOf({
     members: racks.map((rack, n) => ({ id: `a${n + 1}`, host: `a${n + 1}`, rack, dc: 'a', weight: 100 })),
     partitionBits,
     predatesCollections: options.predatesCollections,
     classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
     buckets: buckets.map((bucket, db) => ({ name: bucket, db, conflict: 'latest', placementClass: 'main' })),
   });
+  const topology = unsharded ? withLayout(withUnshardedClass(sharded), unsharded, 'unsharded') : sharded;
   const violations: string[] = [];
   const accuse = (what: string): void => void violations.push(what);
   const world = new ClusterWorld({ roomyShare: 1, ...options, random, probe, topology, accuse });

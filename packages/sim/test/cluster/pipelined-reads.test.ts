@@ -17,7 +17,7 @@ interface Ring {
 }
 
 async function ringWithKey(): Promise<Ring> {
-  const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 0 });
+  const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 0, cruelty: 0 });
   await askAt(world, memberAt(world, 0), 'SET key old');
   const leader = world.members.find(({ actor, running }) => running.router.leaderOf(0) === actor) ?? assert.fail();
   return { world, leader, follower: world.members.find((member) => member !== leader) ?? assert.fail() };

@@ -14,14 +14,13 @@
 import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
 import type { ChangeRange } from '../changes.ts';
-import { NO_REPLY } from '../request-log.ts';
 import { Commits, type Group, isCommitted } from './commits.ts';
 import { Deferrals } from './deferrals.ts';
+import { sizeOfRequests } from './entry-requests.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
 import { LeaderState, type Wait } from './leader-state.ts';
-import { LEADER_LIMITS } from '../codec/limits.ts';
 import { compareStreams, stopped } from '../marks.ts';
-import type { Ack, RequestId, Inventory, KeptReply, Offer, PartitionTerm } from '../messages.ts';
+import type { Ack, AppendRequest, Inventory, Offer, PartitionTerm } from '../messages.ts';
 import type { OutgoingStream, Repair } from './outgoing-stream.ts';
 import type { Replica } from '../replica.ts';
 import { Streams } from './streams.ts';
@@ -183,7 +182,7 @@ export class Leader {
   }
 
   /** Adds a command's changes to the append being assembled, and returns that append's number. */
-  append(state: LeaderState, changes: ChangeRange, id?: RequestId, reply: KeptReply = NO_REPLY): number {
+  append(state: LeaderState, changes: ChangeRange, requests: readonly AppendRequest[] = []): number {
     const { backlog, partition, replica, term, group } = state;
     const { words, start, end } = changes;
     const { copies, flaws, options } = this.#context;
@@ -192,8 +191,7 @@ export class Leader {
     const whole = state.isSendingPieces && !flaws.patchesBeforeJoin ? copies.withoutPatches(changes) : changes;
     const sizeBytes = whole.end - whole.start;
     assert(sizeBytes <= messageBytes, 'the changes of one command fit into an append');
-    const kept = reply.length > LEADER_LIMITS.replyBytes ? NO_REPLY : reply;
-    this.#makeRoom(messageBytes - sizeBytes - kept.length);
+    this.#makeRoom(messageBytes - sizeBytes - sizeOfRequests(requests));
     const number = this.openAppend();
     this.#isDirty = true;
     if (isCommitted(state, state.touched) && state.waits.length === 0) state.waitingSinceMs = this.#context.nowMs;
@@ -204,12 +202,13 @@ export class Leader {
     this.#commits.activate(group, this.synced);
     backlog.addRange(number, words, start, end);
     if (backlog.isOver(options.backlogBytes)) replica.trim(options.backlogBytes);
-    const request = id && { partition, id, reply: kept };
-    if (request !== undefined) replica.logRequest(request, { term, number }, this.#context.stamp(), options);
-    this.#context.replyBudget.added(kept.length);
+    for (const request of requests) {
+      replica.logRequest(request, { term, number }, this.#context.stamp(), options);
+      this.#context.replyBudget.added(request.reply.length);
+    }
     for (const stream of state.streams) {
       if (!stream.carries(partition)) continue;
-      stream.addEntry(partition, whole !== changes && stream.isSendingPieces(partition) ? whole : changes, request);
+      stream.addEntry(partition, whole !== changes && stream.isSendingPieces(partition) ? whole : changes, requests);
     }
     return number;
   }

@@ -335,14 +335,15 @@ export class OutgoingStream {
     this.#index.pending.push(this);
   }
 
-  addEntry(partition: number, changes: ChangeRange, request?: AppendRequest): void {
+  addEntry(partition: number, changes: ChangeRange, requests: readonly AppendRequest[] = []): void {
     this.#markPending();
     this.#sizeBytes += ITEM_BYTES + changes.end - changes.start;
     this.#entries.add(partition, changes);
-    if (request === undefined) return;
-    if (request.id.node === this.to) this.isUrgent = true;
-    this.#sizeBytes += ITEM_BYTES + request.reply.length;
-    this.#requests.push(request);
+    for (const request of requests) {
+      if (request.id.node === this.to) this.isUrgent = true;
+      this.#sizeBytes += ITEM_BYTES + request.reply.length;
+      this.#requests.push(request);
+    }
   }
 
   /**

@@ -83,7 +83,7 @@ test('an entry is not deferred on its way to the node that forwarded it', () => 
   const urgent = [2, 3].map((node) => {
     const stream = new Streams().open(2, { boot: 1, count: 1 });
     const request = { partition: 0, id: { node, boot: 1, count: 1 }, reply: new Uint8Array(0) };
-    stream.addEntry(0, rangeOf(new Uint8Array(10)), request);
+    stream.addEntry(0, rangeOf(new Uint8Array(10)), [request]);
     return stream.isUrgent;
   });
   assert.deepEqual(urgent, [true, false]);

@@ -2,8 +2,8 @@
  * The pending replies of one connection. Commands on unrelated keys run concurrently, but their replies are sent in
  * command order.
  *
- * 1. A command waits while an earlier pending command uses one of its keys, so the commands on a key take effect in
- *    order, as on a single node. Reads of a single key instead share a `ReadOrder`.
+ * 1. A command *conflicts* with an earlier pending one if they share a key, or if either uses an unsharded database. It
+ *    then waits, or its request follows that of the earlier command (`docs/internals/pipelines.md`).
  * 2. While a command that affects all keys is in progress, no later command starts.
  * 3. A reply that is ready immediately is still queued behind the pending ones.
  * 4. The number of concurrent commands is limited so that their replies total about `MAX_BYTES`. The size of a reply is
@@ -13,19 +13,21 @@
  */
 import { type ByteRange, NO_RANGE } from '@torc/base/byte-range';
 import { type Render, SIGNIFICANT_BYTES } from '@torc/commands/render';
-import type { ReadOrder } from '@torc/commands/routing/read-order';
-import type { KeyHashes } from '@torc/commands/table/keys';
+import { type KeyHashes, overlap } from '@torc/node/key-hashes';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 
 /** Maximum number of commands in progress per connection. */
-const MAX_UNDER_WAY = 64;
+const MAX_UNDER_WAY = 256;
+
+/** The same limit, not counting the commands that are small and follow another. */
+const MAX_COUNTED = 64;
 
 /** Target for the total size of the queued replies of one connection. */
 const MAX_BYTES: number = 1024 * 1024;
 
 /**
- * The initial estimate of the size of one reply. It equals the limit for all replies, so only one command is in
- * progress until the first reply arrives.
+ * The initial estimate of the size of one reply. It equals the limit for all replies, so only one command whose reply
+ * may be long is in progress until the first reply arrives.
  */
 const FIRST_GUESS_BYTES: number = MAX_BYTES;
 
@@ -36,12 +38,13 @@ export class Slot {
   /** RESP bytes, or a function that writes them. Undefined while the command is in progress. */
   reply: ByteRange | Render | undefined = undefined;
   heldBytes = 0;
-  /**
-   * The hashes of the command's keys, used to detect conflicts with other commands of the connection. A hash collision
-   * is harmless: it only makes a command wait needlessly.
-   */
   keys: KeyHashes = NO_KEYS;
-  readOrder: ReadOrder | undefined = undefined;
+  /** Whether the command's database was unsharded when the command started. */
+  isUnsharded = false;
+  /** Whether the command and its reply are both known to be short. */
+  isSmall = false;
+  /** Whether the command's request follows that of an earlier command. */
+  follows = false;
   isAlone = false;
   isRead = false;
   /**
@@ -62,6 +65,11 @@ export class ParkedReplies {
   readonly #slots: Slot[] = [];
   readonly #onWritten: (isRead: boolean) => void;
   #alone = 0;
+  /** The number of slots with `isSmall`, and of those among them that follow another. */
+  #smallCount = 0;
+  #smallFollowerCount = 0;
+  /** Whether the last command that ended has failed. All replies then count as long. */
+  #hasFailed = false;
   #heldBytes = 0;
   #guessBytes = FIRST_GUESS_BYTES;
 
@@ -85,7 +93,9 @@ export class ParkedReplies {
 
   get isFull(): boolean {
     const { length } = this.#slots;
-    return length >= MAX_UNDER_WAY || length * this.#guessBytes >= MAX_BYTES || this.#heldBytes >= MAX_BYTES;
+    if (length >= MAX_UNDER_WAY || length - this.#smallFollowerCount >= MAX_COUNTED) return true;
+    const longCount = this.#hasFailed ? length : length - this.#smallCount;
+    return longCount * this.#guessBytes >= MAX_BYTES || this.#heldBytes >= MAX_BYTES;
   }
 
   /**
@@ -102,24 +112,29 @@ export class ParkedReplies {
   }
 
   /**
-   * Returns a command in progress that uses one of the keys. Few commands are pending at a time, so a linear scan is
-   * cheaper than a map.
+   * Returns the last command in progress that conflicts with a new one. Few commands are pending at a time, so a linear
+   * scan is cheaper than a map.
    */
-  pendingOn(keys: KeyHashes): Slot | undefined {
-    for (const slot of this.#slots) if (slot.reply === undefined && overlap(slot.keys, keys)) return slot;
+  lastConflict(keys: KeyHashes, isUnsharded: boolean): Slot | undefined {
+    const slots = this.#slots;
+    for (let at = slots.length - 1; at >= 0; at -= 1) {
+      const slot = slots[at] as Slot;
+      if (slot.reply === undefined && (isUnsharded || slot.isUnsharded || overlap(slot.keys, keys))) return slot;
+    }
     return undefined;
   }
 
   /** Reserves a place in the reply order for a command that is starting. */
   begin(slot: Slot): void {
     if (slot.isAlone) this.#alone += 1;
+    this.#countSmall(slot, 1);
     this.#slots.push(slot);
   }
 
   settle(slot: Slot, reply: ByteRange | Render): void {
     this.#fill(slot, reply);
-    const hasFailed = typeof reply === 'function' && reply.hasFailed === true;
-    this.#guessBytes = hasFailed
+    this.#hasFailed = typeof reply === 'function' && reply.hasFailed === true;
+    this.#guessBytes = this.#hasFailed
       ? Math.min(MAX_BYTES, this.#guessBytes * 2)
       : Math.max(slot.heldBytes, this.#guessBytes >> 2, 1);
     if (slot.isAlone) this.#alone -= 1;
@@ -148,13 +163,21 @@ export class ParkedReplies {
   drain(into: ReplyBuffer, enoughBytes: number = Infinity): boolean {
     while (this.isNextReady) {
       if (into.end >= enoughBytes) return true;
-      const { reply, heldBytes, isRead, replies } = this.#slots.shift() as Slot;
+      const slot = this.#slots.shift() as Slot;
+      const { reply, heldBytes, isRead, replies } = slot;
+      this.#countSmall(slot, -1);
       if (typeof reply === 'function') reply(into);
       else into.range(reply as ByteRange);
       this.#heldBytes -= heldBytes;
       for (let i = 0; i < replies; i += 1) this.#onWritten(isRead);
     }
     return false;
+  }
+
+  #countSmall({ follows, isSmall }: Slot, change: 1 | -1): void {
+    if (!isSmall) return;
+    this.#smallCount += change;
+    if (follows) this.#smallFollowerCount += change;
   }
 
   #fill(slot: Slot, reply: ByteRange | Render): void {
@@ -164,12 +187,4 @@ export class ParkedReplies {
     slot.heldBytes = heldBytes;
     slot.reply = reply;
   }
-}
-
-function overlap(a: KeyHashes, b: KeyHashes): boolean {
-  if (typeof a === 'number') return typeof b === 'number' ? a === b : b.has(a);
-  if (typeof b === 'number') return a.has(b);
-  if (a.size > b.size) return overlap(b, a);
-  for (const key of a) if (b.has(key)) return true;
-  return false;
 }

@@ -3,21 +3,26 @@
  * decides when the next command has to wait.
  */
 import type { ByteRange } from '@torc/base/byte-range';
+import type { CommandArgs } from '@torc/commands/args';
 import type { Caller, Command, ReplySink } from '@torc/commands/command';
 import { abandonedReply } from '@torc/commands/errors';
 import { answerError, asRender, holding, publishing, type Render, thrown } from '@torc/commands/render';
-import { isForwarded } from '@torc/commands/routing/shared-arc';
-import { forward, isOrderable, type Redirect } from '@torc/commands/routing/forward';
-import { ReadOrder } from '@torc/commands/routing/read-order';
-import { hasSeveralKeys, type KeyHashes, keyHashes } from '@torc/commands/table/keys';
+import { isForwarded, isUnshardedDatabase } from '@torc/commands/routing/shared-arc';
+import { arcOfWhole, forward, type Redirect } from '@torc/commands/routing/forward';
+import { hasSeveralKeys, keyHashes } from '@torc/commands/table/keys';
+import { includesAll, type KeyHashes } from '@torc/node/key-hashes';
+import type { RoutedRequest } from '@torc/node/request';
 import { runAside } from '@torc/storage/run-aside';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { SampleEnd } from '../../admin/heat/command-sampler.ts';
 import type { RingHost } from '../../admin/ring-host.ts';
 import type { AdminCall } from '../../admin/server-info.ts';
 import { Departure } from './departure.ts';
-import { NO_KEYS, ParkedReplies, Slot } from './parked-replies.ts';
+import { ParkedReplies, Slot } from './parked-replies.ts';
 import { movedReply } from './redirect.ts';
+
+/** Maximum size of the arguments of a command that counts as small. */
+const SMALL_BYTES: number = 64 * 1024;
 
 export interface RingLineListener {
   /** Adds `more` to the count of commands that are waiting for other nodes. `more` is negative when commands finish. */
@@ -38,6 +43,10 @@ class PendingSlot extends Slot implements ReplySink {
   readonly command: Command;
   /** Set if the command was sampled for hot key statistics. */
   endSample: SampleEnd | undefined = undefined;
+  /** The request that the command must follow, until it has its own. */
+  previous: RoutedRequest | undefined = undefined;
+  /** The request that carries the whole command, if there is one. */
+  request: RoutedRequest | undefined = undefined;
   readonly #line: RingLine;
 
   constructor(line: RingLine, command: Command, keys: KeyHashes, isAlone: boolean) {
@@ -47,6 +56,18 @@ class PendingSlot extends Slot implements ReplySink {
     this.keys = keys;
     this.isRead = command.isRead;
     this.isAlone = isAlone;
+  }
+
+  /** A second request of the command, such as a script with its source, takes the place of the first. */
+  order(request: RoutedRequest): void {
+    const previous = this.request ?? this.previous;
+    this.previous = undefined;
+    if (previous !== undefined && (!previous.isOver || previous.next !== undefined)) {
+      request.follow(previous, this.#line.timeoutMs);
+    }
+    // In an unsharded database, a script may use keys that it does not declare.
+    if (!this.isUnsharded || this.command.script === undefined) request.keys = this.keys;
+    this.request = request;
   }
 
   settle(reply: ByteRange | Render, tookUs: number, caller: Caller): void {
@@ -65,8 +86,10 @@ export class RingLine {
   readonly #call: AdminCall;
   readonly #listener: RingLineListener;
   readonly #replies: ParkedReplies;
-  /** The pending reads that the current command joins. */
-  #joined: ReadOrder | undefined = undefined;
+  /** The pending request that the current command follows. */
+  #previous: RoutedRequest | undefined = undefined;
+  /** The pending command for which the current command waits. */
+  #awaited: Slot | undefined = undefined;
   readonly redirect: Redirect = (command) => movedReply(this.#call, command, this.departure);
 
   constructor(call: AdminCall, listener: RingLineListener) {
@@ -87,42 +110,51 @@ export class RingLine {
 
   /**
    * Whether the connection's next command must wait, whatever command it is. That is the case if too many commands are
-   * in progress, or one that affects all keys.
+   * in progress, one that affects all keys, or the one for which it already waits.
    */
   mustWait(): boolean {
-    if (this.#replies.isFull || this.#replies.isHeldUp) this.isWaiting = true;
+    if (this.#awaited?.reply !== undefined) this.#awaited = undefined;
+    if (this.#awaited !== undefined || this.#replies.isFull || this.#replies.isHeldUp) this.isWaiting = true;
     return this.isWaiting;
   }
 
   /**
-   * Whether this command must wait for earlier commands of the connection that are still in progress. It must if they
-   * share a key, or if it is a command that runs only after all earlier ones.
+   * Whether this command must wait for earlier commands of the connection that are still in progress. It must if it
+   * runs only after all earlier ones, or if it conflicts with one whose request it cannot follow.
    */
   waitsBehind(command: Command): boolean {
-    this.#joined = undefined;
+    const { args, db } = this.#call;
+    this.#previous = undefined;
     if (!this.#replies.any) return false;
-    const earlier = this.#replies.pendingOn(this.#keysOf(command));
-    const mayJoin = earlier?.readOrder?.isOpen === true && this.#isOrderable(command);
-    this.isWaiting =
-      command.blocking !== undefined ||
-      command.comesAfterAll?.(this.#call.args) === true ||
-      (earlier !== undefined && !mayJoin);
-    this.#joined = mayJoin && !this.isWaiting ? earlier.readOrder : undefined;
+    this.isWaiting = command.blocking !== undefined || command.comesAfterAll?.(args) === true;
+    if (this.isWaiting || !this.isRouted(command)) return this.isWaiting;
+    const keys = keyHashes(command, args, db);
+    const earlier = this.#replies.lastConflict(keys, isUnshardedDatabase(this.#call, db));
+    if (!(earlier instanceof PendingSlot)) return false;
+    this.isWaiting = !this.#mayFollow(earlier, command, keys);
+    if (this.isWaiting) this.#awaited = earlier;
+    else this.#previous = earlier.request;
     return this.isWaiting;
   }
 
-  /** Whether the command just given to `waitsBehind` follows pending reads of its key, so that it must be routed. */
-  get followsReads(): boolean {
-    return this.any && this.#joined !== undefined;
+  /** Whether the command just given to `waitsBehind` follows a pending request, so that it must be routed. */
+  get followsPending(): boolean {
+    return this.any && this.#previous !== undefined;
   }
 
-  #isOrderable(command: Command): boolean {
-    return isForwarded(this.#call, command) && isOrderable(this.#call, command);
+  /** @internal */
+  get timeoutMs(): number {
+    return this.#call.ringHost?.ring.options.deadlineMs ?? 0;
   }
 
-  #keysOf(command: Command): KeyHashes {
-    const { args, db } = this.#call;
-    return this.isRouted(command) ? keyHashes(command, args, db) : NO_KEYS;
+  /** Whether following the last conflicting command also puts this command after all others that conflict with it. */
+  #mayFollow(earlier: PendingSlot, command: Command, keys: KeyHashes): boolean {
+    const call = this.#call;
+    const { request } = earlier;
+    if (request === undefined || call.ringHost?.leaders.mayFollow(request) !== true) return false;
+    if (!earlier.isUnsharded && !includesAll(earlier.keys, keys)) return false;
+    // The arcs also differ if the database's layout has changed since the earlier command.
+    return isForwarded(call, command) && arcOfWhole(call, call.ringHost, command) === request.arc;
   }
 
   /** Whether the command involves other nodes, so that its reply is asynchronous. */
@@ -145,10 +177,13 @@ export class RingLine {
     const call = this.#call;
     const { ringHost: host, server, session } = call;
     if (host === undefined) return;
-    const slot = new PendingSlot(this, command, this.#keysOf(command), command.comesAfterAll?.(call.args) === true);
-    if (this.#isOrderable(command))
-      slot.readOrder = (this.any ? this.#joined : undefined) ?? new ReadOrder(host.leaders);
-    this.#joined = undefined;
+    const keys = keyHashes(command, call.args, call.db);
+    const slot = new PendingSlot(this, command, keys, command.comesAfterAll?.(call.args) === true);
+    slot.isUnsharded = isUnshardedDatabase(call, call.db);
+    slot.isSmall = isSmall(command, call.args);
+    slot.follows = this.followsPending;
+    if (slot.follows) slot.previous = this.#previous;
+    this.#previous = undefined;
     if (session.replies !== 'on') {
       session.skipReply();
       slot.replies = 0;
@@ -253,6 +288,11 @@ export class RingLine {
   get heldBytes(): number {
     return this.#replies.heldBytes;
   }
+}
+
+function isSmall(command: Command, args: CommandArgs): boolean {
+  const sizeBytes = (args.ends[args.count - 1] as number) - (args.starts[0] as number);
+  return sizeBytes <= SMALL_BYTES && command.hasShortReply(args);
 }
 
 /** Writes a reply into the buffer, and replaces it with an error if it turns out to be too long. */

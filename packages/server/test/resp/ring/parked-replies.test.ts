@@ -52,12 +52,32 @@ test('whatever the order in which replies come, they leave in the order of their
 test('a key is in use until its command has a reply', () => {
   const replies = new ParkedReplies(() => {});
   const [first, second] = [begin(replies, [1, 2]), begin(replies, [3])];
-  assert.equal(replies.pendingOn(hashes([1])), first);
-  assert.equal(replies.pendingOn(hashes([5, 2])), first);
-  assert.equal(replies.pendingOn(hashes([3])), second);
-  assert.equal(replies.pendingOn(hashes([4])), undefined);
+  assert.equal(replies.lastConflict(hashes([1]), false), first);
+  assert.equal(replies.lastConflict(hashes([5, 2]), false), first);
+  assert.equal(replies.lastConflict(hashes([3]), false), second);
+  assert.equal(replies.lastConflict(hashes([4]), false), undefined);
   replies.settle(second, () => {});
-  assert.equal(replies.pendingOn(hashes([3, 4])), undefined);
+  assert.equal(replies.lastConflict(hashes([3, 4]), false), undefined);
+});
+
+test('a command in an unsharded database conflicts with all others', () => {
+  const replies = new ParkedReplies(() => {});
+  const [, second] = [begin(replies, [1]), begin(replies, [2])];
+  assert.equal(replies.lastConflict(3, true), second);
+  const unsharded = Object.assign(begin(replies, [3]), { isUnsharded: true });
+  assert.equal(replies.lastConflict(4, false), unsharded);
+});
+
+test('more commands are under way if they are small and follow one another', () => {
+  const limitOf = (traits: Partial<Slot>): number => {
+    const replies = new ParkedReplies(() => {});
+    let count = 0;
+    for (; !replies.isFull; count += 1) replies.begin(Object.assign(new Slot(), traits));
+    return count;
+  };
+  assert.equal(limitOf({ follows: true }), 1);
+  assert.equal(limitOf({ isSmall: true }), 64);
+  assert.equal(limitOf({ isSmall: true, follows: true }), 256);
 });
 
 test('there is a bound, and it counts replies that wait behind others', () => {

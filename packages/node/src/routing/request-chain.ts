@@ -1,0 +1,85 @@
+/**
+ * The order among one connection's pending requests, on their coordinator. Requests that must take effect in order form
+ * a *chain*, a list that is linked through `previous` and `next`. See `docs/internals/pipelines.md`.
+ *
+ * 1. Only the first request of a chain waits in its partition's queue. A later one is sent in the same message as its
+ *    predecessor, or waits until it is the first. The requests at a leader are thus a prefix of the chain.
+ * 2. A leader's result is reported only when the request is the first. If an earlier request must be sent again, the
+ *    result is discarded, because that request may now run later.
+ * 3. Without a leader, only the requests on one key keep their order.
+ */
+import { type KeyHashes, overlap } from '../key-hashes.ts';
+import type { RoutedRequest } from '../request.ts';
+
+/**
+ * The maximum size of a batch is halved with each attempt of a request, between these limits. A chain whose commands
+ * each wait for the disk is therefore not sent again in full after each of them.
+ */
+const MAX_BATCH_SIZE = 1024;
+const MIN_BATCH_SIZE = 8;
+
+/** The requests of a chain that are sent in one message. */
+export class Batch {
+  #size = 0;
+  readonly #writtenKeys = new Set<number>();
+  #writesUnknownKeys = false;
+
+  constructor(first: RoutedRequest) {
+    this.add(first);
+  }
+
+  hasRoomFor({ attempt }: RoutedRequest): boolean {
+    return this.#size < Math.max(MAX_BATCH_SIZE / 2 ** attempt, MIN_BATCH_SIZE);
+  }
+
+  /** Whether a request of the batch may write one of these keys. */
+  writes(keys: KeyHashes | undefined): boolean {
+    return this.#writesUnknownKeys || (this.#writtenKeys.size > 0 && overlap(keys, this.#writtenKeys));
+  }
+
+  add({ keys, writes }: RoutedRequest): void {
+    this.#size += 1;
+    if (!writes) return;
+    if (keys === undefined) this.#writesUnknownKeys = true;
+    else if (typeof keys === 'number') this.#writtenKeys.add(keys);
+    else for (const key of keys) this.#writtenKeys.add(key);
+  }
+}
+
+/** Inserts a request into the chain of its predecessor. */
+export function link(request: RoutedRequest, previous: RoutedRequest): void {
+  request.next = previous.next;
+  if (request.next !== undefined) request.next.previous = request;
+  previous.next = request;
+}
+
+export function unlink(request: RoutedRequest): void {
+  const { previous, next } = request;
+  if (previous !== undefined) previous.next = next;
+  if (next !== undefined) next.previous = previous;
+  request.previous = undefined;
+  request.next = undefined;
+}
+
+/** The timestamp at which the first of the later writes that may have run was sent, or 0 if there is none. */
+export function laterWriteStamp(request: RoutedRequest): number {
+  for (let later = request.next; later !== undefined; later = later.next) {
+    if (later.mayHaveWritten) return later.firstSent;
+  }
+  return 0;
+}
+
+/**
+ * Whether a request keeps its order if it is served without a leader now. It must not overtake a request that waits for
+ * a leader or conflicts with it, and must not see the effect of a later write.
+ */
+export function keepsOrderWithoutLeader(request: RoutedRequest): boolean {
+  const { keys, writes } = request;
+  for (let earlier = request.previous; earlier !== undefined; earlier = earlier.previous) {
+    if (earlier.weak === undefined || ((writes || earlier.writes) && overlap(keys, earlier.keys))) return false;
+  }
+  for (let later = request.next; later !== undefined; later = later.next) {
+    if (later.mayHaveWritten && overlap(keys, later.keys)) return false;
+  }
+  return true;
+}
