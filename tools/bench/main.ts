@@ -28,6 +28,8 @@ import { pageHelp, parsePageOptions } from './page/options.ts';
 import { benchPage } from './page/page.ts';
 import { parsePausesOptions, pausesHelp } from './pauses/options.ts';
 import { benchPauses } from './pauses/pauses.ts';
+import { parsePipelineOptions, pipelineHelp } from './pipeline/options.ts';
+import { benchPipeline } from './pipeline/pipeline.ts';
 import { parseProfileOptions, profileHelp } from './profile/options.ts';
 import { benchProfile } from './profile/profile.ts';
 import { parsePubSubOptions, pubsubHelp } from './pubsub/options.ts';
@@ -56,6 +58,7 @@ const help = `npm run bench -- NAME [options]
   script    a rate limiter's Lua script on one node and on a ring, beside Redis
   collections  hashes, lists, sets, sorted sets and streams on one node, beside Redis
   queue     BullMQ's jobs a second on one node and on a ring, beside Redis
+  pipeline  a pipeline on one key through a follower, beside the same through the leader
   import    torc import into a ring, beside redis-cli --pipe
   page      the processor time that an open live page costs
   scale     messages and syncs for a SET in simulated rings of 9, 30 and 100 nodes
@@ -90,6 +93,7 @@ const benches: Readonly<Record<string, (args: readonly string[]) => Promise<void
   script: (args) => run(parseScriptOptions(args), scriptHelp, benchScript),
   collections: (args) => run(parseCollectionsOptions(args), collectionsHelp, benchCollections),
   queue: (args) => run(parseQueueOptions(args), queueHelp, benchQueue),
+  pipeline: (args) => run(parsePipelineOptions(args), pipelineHelp, benchPipeline),
   import: (args) => run(parseImportOptions(args), importHelp, benchImport),
   page: (args) => run(parsePageOptions(args), pageHelp, benchPage),
   scale: (args) => run(parseScaleOptions(args), scaleHelp, benchScale),
