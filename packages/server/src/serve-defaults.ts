@@ -14,3 +14,6 @@ export const DEFAULT_CONNECTION_RATE = 20_000;
 export const DEFAULT_TLS_CONNECTION_RATE = 300;
 
 export { parseEventClasses };
+
+/** The master name in Redis's example configuration, which many deployments keep. */
+export const DEFAULT_SENTINEL_NAME = 'mymaster';

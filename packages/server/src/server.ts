@@ -31,7 +31,7 @@ import { NodeRuntime, type NodeRuntimeOptions } from './runtime.ts';
 import { openLibraries } from './scripts/functions-file.ts';
 import { ScriptThreads } from './scripts/script-threads.ts';
 import { RespServer } from './resp/resp-server.ts';
-import type { RespServerOptions } from './resp/resp-server-options.ts';
+import type { ModeOptions, RespServerOptions } from './resp/resp-server-options.ts';
 import { savedCopies, requireNoNestedSave } from './directory/saved-copies.ts';
 import { requireLone } from './join/directory-check.ts';
 import { LoneChanges } from './join/lone-changes.ts';
@@ -44,11 +44,12 @@ import { NodeWatch } from './log/node-watch.ts';
 import type { MetricsServer } from './metrics/metrics-server.ts';
 import type { Observed } from './metrics/observation.ts';
 import type { RingOptions } from './admin/ring-host.ts';
+import { SentinelPortError } from './admin/sentinel/sentinel-port-error.ts';
 import { lonePeering, membershipOf, RingSide } from './ring-side.ts';
 import type { Certificates } from './tls/certificates.ts';
 import { clientTls } from './tls/node-tls.ts';
 
-export interface ServeOptions extends NodeRuntimeOptions, RingOptions, AddressOptions, ProtectionOptions {
+export interface ServeOptions extends NodeRuntimeOptions, RingOptions, AddressOptions, ProtectionOptions, ModeOptions {
   /** The client port. 0 picks a free port. */
   readonly port: number;
   /** The peer port of a node that bootstraps or joins a ring. Default: `port` + 10,000. */
@@ -78,6 +79,8 @@ export interface ServeOptions extends NodeRuntimeOptions, RingOptions, AddressOp
   readonly httpPort?: number;
   /** Further host names under which HTTP clients may address this node. */
   readonly httpHosts?: readonly string[];
+  /** A further port, on which the node acts only as a Sentinel. */
+  readonly sentinelPort?: number;
   /** Makes the node a ring member. Its host and port then come from the member list. */
   readonly peering?: Peering;
 }
@@ -196,6 +199,7 @@ export class TorcServer {
       await Promise.all([access.users.join(node.member?.users), libraries.join(node.member?.functions)]);
       await resp.listen();
       taken.push(resp);
+      await openSentinelPort(resp, options);
       const http = await openHttp(runtime, resp, options);
       taken.push(http);
       const metrics = await openMetrics(runtime, resp, options);
@@ -334,6 +338,13 @@ async function requireFreePorts(bind: readonly string[], port: number, options: 
   });
 }
 
+async function openSentinelPort(resp: RespServer, { sentinelPort }: ServeOptions): Promise<void> {
+  if (sentinelPort === undefined) return;
+  await resp.listenAsSentinel(sentinelPort).catch((error: unknown) => {
+    throw new SentinelPortError(sentinelPort, error as Error);
+  });
+}
+
 async function openHttp(
   runtime: NodeRuntime,
   resp: RespServer,
@@ -402,6 +413,8 @@ export function respOptions(
     directory: resolve(dataDirectory),
     sync: (engine?.syncEveryMs ?? 0) > 0 ? 'everysec' : 'always',
     debugAllowed: debugCommand === true,
+    clusterEnabled: options.clusterEnabled,
+    sentinelName: options.sentinelName,
     scriptWorkers: new ScriptThreads(),
     saves: savedCopies(dataDirectory),
     random: () => randomInt(2 ** 47) / 2 ** 47,

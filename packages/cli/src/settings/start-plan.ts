@@ -15,6 +15,7 @@ import { formingOf, type Forming } from './forming.ts';
 import { SettingsError } from './settings-error.ts';
 import type { StartOptions } from './setting.ts';
 import type { Settled } from './settled.ts';
+import { modeProblems } from './mode-settings.ts';
 import { tlsProblems } from './tls-settings.ts';
 import { requireAclFile } from './user-settings.ts';
 
@@ -33,7 +34,7 @@ export interface StartPlan {
 /** Throws a `SettingsError` if the settings conflict. */
 export function planStart(settled: readonly Settled[], options: StartOptions, version: string): StartPlan {
   requireMemory(options);
-  const problems = tlsProblems(options);
+  const problems = [...tlsProblems(options), ...modeProblems(options)];
   if (problems.length > 0) throw new SettingsError(problems);
   requireAclFile(options);
   const plan = planOf(settled, options, version);

@@ -28,6 +28,7 @@ import { InvalidArgumentError } from 'commander';
 import { sizeText } from '../flags/flag-values.ts';
 import { parseHosts } from '../flags/host-list.ts';
 import { asArgument, MEMBER_SETTINGS } from './member-settings.ts';
+import { MODE_SETTINGS } from './mode-settings.ts';
 import {
   choice,
   duration,
@@ -123,6 +124,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         undefined,
         eventClasses,
       ),
+      ...MODE_SETTINGS,
       onOff('enable-debug-command', 'allow the DEBUG command, which is intended for tests', option('debugCommand')),
       choice('log-level', 'minimum level to log to standard error', 'info', LOG_LEVELS, option('logLevel')),
       choice('log-format', 'log format; pretty is human-readable', 'json', LOG_FORMATS, option('logFormat')),

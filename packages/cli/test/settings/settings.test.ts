@@ -69,6 +69,8 @@ function other(name: string, usual: string | undefined): string {
     'without-majority': 'refuse',
     'leader-placement': 'spread',
     'key-scope': 'node',
+    'cluster-enabled': 'no',
+    'sentinel-name': 'cache',
     'latency-budget': '100ms',
     'notify-keyspace-events': 'Ex',
     codec: 'none',

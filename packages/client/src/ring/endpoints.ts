@@ -6,14 +6,14 @@
  */
 import { CodecError } from '@torc/base/errors';
 import { positionOf, SLOT_COUNT, slotOf } from '@torc/base/position';
-import { ErrorReply } from '@torc/wire/resp/reply';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { Call } from '../api/call.ts';
 import { TorcError } from '../api/errors.ts';
 import { ConnectionLost, PipelineFull, type PipelineLimits } from '../connection/pipeline.ts';
 import type { Machine } from '../connection/machine.ts';
 import { isDenial, type Setup } from '../connection/setup.ts';
 import { Endpoint } from './endpoint.ts';
-import { SlotTable } from './slot-table.ts';
+import { isClusterDisabled, SlotTable } from './slot-table.ts';
 
 const TABLE_MS = 5000;
 const LEARN_WITHIN_MS = 2000;
@@ -49,6 +49,8 @@ export class Endpoints {
    */
   #isUnmapped = false;
   #levelDenial: string | undefined;
+  /** The nodes that run with `--cluster-enabled no`. */
+  readonly #withoutCluster = new WeakSet<Endpoint>();
 
   constructor(machine: Machine, options: EndpointsOptions) {
     this.#machine = machine;
@@ -161,7 +163,7 @@ export class Endpoints {
 
   async #askOne(endpoint: Endpoint): Promise<boolean> {
     const call = new Call(this.#machine.clock, {}, LEARN_WITHIN_MS, false);
-    const reply = await call.run(() => endpoint.ask(['CLUSTER', 'SLOTS'], call));
+    const reply = await this.#askSlots(endpoint, call);
     const isFirst = this.#table === undefined && !this.#isAlone;
     if (reply instanceof ErrorReply) {
       if (reply.code === 'NOAUTH') this.#refusal = reply.text;
@@ -184,6 +186,15 @@ export class Endpoints {
     this.#table = table;
     this.#forgetAllBut([...table.addresses, ...this.#options.seeds]);
     return true;
+  }
+
+  async #askSlots(endpoint: Endpoint, call: Call): Promise<Reply> {
+    if (!this.#withoutCluster.has(endpoint)) {
+      const reply = await call.run(() => endpoint.ask(['CLUSTER', 'SLOTS'], call));
+      if (!isClusterDisabled(reply)) return reply;
+      this.#withoutCluster.add(endpoint);
+    }
+    return call.run(() => endpoint.ask(['TORC.SLOTS'], call));
   }
 
   /**

@@ -1,12 +1,17 @@
 /** Maps each slot to its nodes, as reported by `CLUSTER SLOTS`: the leader first, then the other replicas. */
 import { CodecError } from '@torc/base/errors';
 import { positionOf, slotOf, SLOT_COUNT } from '@torc/base/position';
-import type { Reply } from '@torc/wire/resp/reply';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { addressOf } from '../connection/redis-url.ts';
 
 /** Sanity limits for a reply. A real table is far smaller. */
 const MAX_RANGES = SLOT_COUNT;
 const MAX_REPLICAS = 64;
+
+/** Whether CLUSTER SLOTS failed because of `--cluster-enabled no`. TORC.SLOTS then gives the same reply. */
+export function isClusterDisabled(reply: Reply): boolean {
+  return reply instanceof ErrorReply && reply.text === 'ERR This instance has cluster support disabled';
+}
 
 export class SlotTable {
   /** Maps each slot to an index into `#replicas`, or -1. */

@@ -6,7 +6,7 @@ import { CommandTable } from '@torc/commands/table/command-table';
 import { family } from '@torc/commands/table/row';
 import { client } from './clients/client.ts';
 import { HELLO_ROWS } from './clients/hello.ts';
-import { cluster } from './cluster/cluster.ts';
+import { cluster, torcSlots } from './cluster/cluster.ts';
 import { hotkeys } from './heat/hotkeys.ts';
 import { info } from './info/info.ts';
 import { latency } from './info/latency.ts';
@@ -25,6 +25,7 @@ import { torcJoin } from './ring/join.ts';
 import { torcRecover } from './ring/recover.ts';
 import { torcStatus } from './ring/status.ts';
 import { torcTopology, torcVoters } from './ring/topology.ts';
+import { sentinel } from './sentinel/sentinel.ts';
 import { torcBackup } from './server/backup.ts';
 import { command } from './server/command.ts';
 import { config } from './server/config.ts';
@@ -51,11 +52,12 @@ export const COMMANDS: CommandTable = new CommandTable([
     monitor,
     role,
     ...SAVE_ROWS,
+    sentinel,
     shutdown,
     slowlog,
   ]),
   ...family('pubsub', SUBSCRIBE_ROWS),
-  ...family('cluster', [cluster]),
+  ...family('cluster', [cluster, torcSlots]),
   ...family('server', [
     torcBackup,
     torcChange,
@@ -75,6 +77,14 @@ export const COMMANDS: CommandTable = new CommandTable([
     torcVoters,
   ]),
 ]);
+
+const ON_SENTINEL_PORT =
+  'auth client hello info ping psubscribe punsubscribe quit reset role sentinel subscribe unsubscribe'.split(' ');
+
+/** The commands of `--sentinel-port`. A client that takes it for a data port fails at once, as with a real Sentinel. */
+export const SENTINEL_PORT_COMMANDS: CommandTable = new CommandTable(
+  COMMANDS.rows.filter(({ name }) => ON_SENTINEL_PORT.includes(name)),
+);
 
 /** The command catalog against which ACL rules are evaluated. */
 export const CATALOG: Catalog = catalogOf(COMMANDS);

@@ -16,6 +16,7 @@ import type { ClientFacts, Clients } from './clients/clients.ts';
 import type { CommandStats } from './info/command-stats.ts';
 import type { Monitors } from './monitor/monitors.ts';
 import type { RingHost } from './ring-host.ts';
+import type { MasterWatch } from './sentinel/master-watch.ts';
 
 export interface Traffic {
   inputBytes: number;
@@ -64,6 +65,11 @@ export interface ServerInfo extends CommandServer, Clients {
   /** The sync policy, as a value of Redis's `appendfsync`. */
   readonly sync: 'always' | 'everysec';
   readonly debugAllowed: boolean;
+  /** False with `--cluster-enabled no`: the node presents itself as a single Redis server. */
+  readonly clusterEnabled: boolean;
+  /** The name of the master in Sentinel's commands and events. */
+  readonly sentinelName: string;
+  readonly masterWatch: MasterWatch;
   readonly access: ClientAccess;
   readonly stats: CommandStats;
   readonly pauses: ClientPause;

@@ -11,6 +11,7 @@ import type { LeaderApi } from '@torc/node/request';
 import type { EngineKey } from '@torc/storage/key';
 import { runAside } from '@torc/storage/run-aside';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
+import { SENTINEL_PORT_COMMANDS } from '../admin/server-commands.ts';
 import type { AdminCall, ServerInfo } from '../admin/server-info.ts';
 import { keysAhead } from './connection/look-ahead.ts';
 import type { RingLine } from './ring/ring-line.ts';
@@ -73,7 +74,8 @@ export class Dispatcher {
    * reply, such as an error.
    */
   find(): Command | undefined {
-    const command = dispatch(this.#call, this.#server.table, this.begun);
+    const table = this.#call.session.isOnSentinelPort ? SENTINEL_PORT_COMMANDS : this.#server.table;
+    const command = dispatch(this.#call, table, this.begun);
     if (command === undefined) this.#forgetWait();
     return command;
   }

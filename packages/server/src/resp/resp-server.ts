@@ -22,6 +22,7 @@ import { CommandStats } from '../admin/info/command-stats.ts';
 import { processInfo } from '../admin/info/process-info.ts';
 import { type MonitorOutput, Monitors } from '../admin/monitor/monitors.ts';
 import type { RingHost } from '../admin/ring-host.ts';
+import { MasterWatch } from '../admin/sentinel/master-watch.ts';
 import { CATALOG, COMMANDS } from '../admin/server-commands.ts';
 import { countsAtStart, type ServerInfo } from '../admin/server-info.ts';
 import { diskUse } from '../directory/disk-use.ts';
@@ -31,6 +32,7 @@ import { Saves } from '../directory/saves.ts';
 import { ClientPorts } from '../net/client-ports.ts';
 import type { ClientSocket } from '../net/client-socket.ts';
 import { addressOf, arrivalOf, localAddressOf } from '../net/socket-addresses.ts';
+import { DEFAULT_SENTINEL_NAME } from '../serve-defaults.ts';
 import { daysLeft } from '../tls/expiry.ts';
 import type { ClientProtocol } from './client-protocol.ts';
 import { Connection } from './connection.ts';
@@ -41,7 +43,7 @@ import { type BufferHolder, HeldMemory } from './connection/held-memory.ts';
 import { LatencyBudget } from './connection/late-commands.ts';
 import { TurnQueue } from './connection/turn-queue.ts';
 import { Inboxes } from './pubsub/inboxes.ts';
-import type { RespServerOptions } from './resp-server-options.ts';
+import type { ModeOptions, RespServerOptions } from './resp-server-options.ts';
 import { announceWhenDraining } from './ring/departure.ts';
 
 /** How long shutdown waits for commands in progress. */
@@ -169,6 +171,7 @@ export class RespServer implements NodeListener, ConnectionHost {
       table: options.table ?? COMMANDS,
       ringHost: undefined,
       ...observers(() => this.info),
+      ...modesOf(options, () => this.info),
       scripts: options.scripts ?? scriptsOf(node, clock, options),
       diskBytes: () => diskUse(options.directory),
       startedWallMs: node.wallMs(),
@@ -255,6 +258,14 @@ export class RespServer implements NodeListener, ConnectionHost {
     });
   }
 
+  /** Opens a port on which the node acts only as a Sentinel. */
+  listenAsSentinel(port: number): Promise<number> {
+    const serve: ClientProtocol['serve'] = (socket, connect) => {
+      connect(socket).session.isOnSentinelPort = true;
+    };
+    return this.listenFor({ refusal: TOO_MANY_CLIENTS, serve }, port);
+  }
+
   /**
    * Called when a write batch is durable. It only sends the replies that waited for the batch, because no command may
    * run inside a commit log callback.
@@ -338,6 +349,7 @@ export class RespServer implements NodeListener, ConnectionHost {
 
   /** Stops accepting connections and commands. */
   finish(): void {
+    this.info.masterWatch.stop();
     void this.ports.close();
     for (const connection of this.#connections.values()) connection.finish();
   }
@@ -484,6 +496,13 @@ function observers(info: () => ServerInfo): Pick<ServerInfo, 'onQueued' | 'onScr
     },
     onDenied: (...denial) => info().access.denied(...denial),
   };
+}
+
+function modesOf(
+  { clusterEnabled = true, sentinelName = DEFAULT_SENTINEL_NAME }: ModeOptions,
+  info: () => ServerInfo,
+): Pick<ServerInfo, 'clusterEnabled' | 'sentinelName' | 'masterWatch'> {
+  return { clusterEnabled, sentinelName, masterWatch: new MasterWatch(info) };
 }
 
 function scriptsOf({ holds }: TorcNode, clock: Clock, { libraries, scriptWorkers }: RespServerOptions): Scripts {

@@ -172,6 +172,8 @@ export const ONLY_TORC: ReadonlyMap<string, string> = new Map([
   ['delifeq', 'added in Valkey 9.0, and compared with Valkey 9.1'],
   ['torc.topology', 'specific to Torc'],
   ['torc.voters', 'specific to Torc'],
+  ['torc.slots', 'specific to Torc'],
+  ['sentinel', 'Redis has it only in Sentinel mode, with which it is compared'],
   ['client|setinfo', 'added in Redis 7.2, and clients send it to every server'],
   ['client|no-touch', 'added in Redis 7.2'],
 ]);

@@ -5,7 +5,7 @@
 import { SLOT_COUNT } from '@torc/base/position';
 import { addressOf } from '@torc/client/connection/redis-url';
 import { type Credentials, setupOf } from '@torc/client/connection/setup';
-import { SlotTable } from '@torc/client/ring/slot-table';
+import { isClusterDisabled, SlotTable } from '@torc/client/ring/slot-table';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { Asked } from '../../ask-node.ts';
@@ -68,9 +68,7 @@ export class Target {
 
   /** Like `attempt`, but any error ends the import. */
   async ask(db: number, name: string, ...args: readonly Word[]): Promise<Reply> {
-    const reply = await this.attempt(db, name, ...args);
-    if (reply instanceof ErrorReply) throw new ImportError(`the target refused ${name}: ${safeText(reply.text)}`);
-    return reply;
+    return accepted(name, await this.attempt(db, name, ...args));
   }
 
   /** Counts the keys of a database, but stops early once it has found `enough`. */
@@ -96,7 +94,10 @@ export class Target {
   }
 
   async #route(db: number): Promise<void> {
-    const table = SlotTable.of(await this.ask(db, 'CLUSTER', 'SLOTS'));
+    const slots = await this.attempt(db, 'CLUSTER', 'SLOTS');
+    const table = SlotTable.of(
+      isClusterDisabled(slots) ? await this.ask(db, 'TORC.SLOTS') : accepted('CLUSTER', slots),
+    );
     // A standalone node may not know the address at which it is reached.
     const isRing = table.addresses.length > 1;
     if (isRing) for (const address of table.addresses) this.#addresses.add(address);
@@ -134,4 +135,9 @@ export class Target {
 /** Describes a connection that has ended. Throws if the node refused the credentials. */
 export function lossOf({ failure = '', wasOpen }: BatchConnection): Setback {
   return setbackOf([new ErrorReply(failure)]) ?? { text: failure, isUncertain: wasOpen };
+}
+
+function accepted(command: string, reply: Reply): Reply {
+  if (reply instanceof ErrorReply) throw new ImportError(`the target refused ${command}: ${safeText(reply.text)}`);
+  return reply;
 }

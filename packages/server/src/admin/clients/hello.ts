@@ -3,6 +3,7 @@ import { DEFAULT_USER } from '@torc/commands/acl/user';
 import { argText, SYNTAX_ERROR } from '@torc/commands/args';
 import { REDIS_VERSION } from '@torc/commands/scripting/lua/redis-library';
 import type { AdminCall, AdminRow } from '../server-info.ts';
+import { serverMode } from '../server-mode.ts';
 import { BAD_NAME, isClientName, MAX_NAME_BYTES } from './client-name.ts';
 
 const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
@@ -75,15 +76,16 @@ function helloLogin(call: AdminCall): Login | undefined {
   return typeof asked === 'string' ? undefined : asked.login;
 }
 
-function describe({ reply, ringHost, session: { id } }: AdminCall): void {
-  const mode = ringHost === undefined ? 'standalone' : 'cluster';
+function describe(call: AdminCall): void {
+  const { reply, session } = call;
+  const mode = serverMode(call);
   reply.value({
     server: 'redis',
     version: REDIS_VERSION,
     proto: reply.protocol,
-    id,
+    id: session.id,
     mode,
-    role: 'master',
+    role: mode === 'sentinel' ? undefined : 'master',
     modules: [],
   });
 }

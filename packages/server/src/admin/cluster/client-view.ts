@@ -5,23 +5,34 @@ import type { Endpoint } from '../../net/endpoint.ts';
 import type { RingHost } from '../ring-host.ts';
 import type { AdminCall, ServerInfo } from '../server-info.ts';
 
+type Client = Pick<AdminCall, 'server' | 'session'>;
+
 /** Returns the ring with TLS ports in place of plain ports, if the client uses TLS. */
-export function ringFor({ server, session: { id } }: AdminCall, host: RingHost): RingHost {
-  const own = host.placeOf(host.ring.nameOf(host.ring.actor));
-  if (own?.tlsPort === undefined || !server.arrivalOf(id).isTls) return host;
-  // A member's TLS port is unknown if that member has been down ever since this node started. In that case, guess it:
-  // assume that the member's TLS port is as far from its plain port as this node's is.
-  const shift = own.tlsPort - own.respPort;
+export function ringFor(client: Client, host: RingHost): RingHost {
+  if (!client.server.arrivalOf(client.session.id).isTls) return host;
   const placeOf = (node: string): MemberAddress | undefined => {
     const place = host.placeOf(node);
-    return place && { ...place, respPort: place.tlsPort ?? place.respPort + shift };
+    return place && { ...place, respPort: memberEndpointFor(client, host, place).port };
   };
   return { ...host, placeOf };
 }
 
+/** The address at which the client can reach a member. */
+export function memberEndpointFor({ server, session }: Client, host: RingHost, member: MemberAddress): Endpoint {
+  const own = host.placeOf(host.ring.nameOf(host.ring.actor));
+  if (own?.tlsPort === undefined || !server.arrivalOf(session.id).isTls) {
+    return { host: member.host, port: member.respPort };
+  }
+  // A member's TLS port is unknown if that member has been down ever since this node started. In that case, guess it:
+  // assume that the member's TLS port is as far from its plain port as this node's is.
+  return { host: member.host, port: member.tlsPort ?? member.respPort + own.tlsPort - own.respPort };
+}
+
 /** The address of a standalone node: the advertised one, or else the one that the client connected to. */
-export function loneAddressFor({ server, session: { id } }: AdminCall): Endpoint {
-  const { host, port } = server.arrivalOf(id);
+export function loneAddressFor({ server, session }: Client): Endpoint {
+  const { host, port: arrivalPort } = server.arrivalOf(session.id);
+  // The Sentinel port uses TLS if the node has a TLS port.
+  const port = session.isOnSentinelPort ? (server.tlsPort ?? server.port) : arrivalPort;
   const { host: told = host, respPort = server.port } = server.advertised ?? {};
   return { host: told, port: port === server.port ? respPort : port };
 }

@@ -1,10 +1,26 @@
 /** CLUSTER: describes key placement in Redis Cluster terms. A standalone node owns all slots. */
 import { positionOf, slotOf } from '@torc/base/position';
+import { answerError } from '@torc/commands/render';
 import { redisNodeId } from '../ring-host.ts';
-import type { AdminContainer } from '../server-info.ts';
+import type { AdminContainer, AdminRow, AdminSubcommand } from '../server-info.ts';
 import { loneAddressFor, loneTlsPort, ringFor } from './client-view.ts';
 import { infoText, nodesText, shardNode, shardsReply, slotsReply } from './cluster-view.ts';
 import { clusterCountkeysinslot, clusterGetkeysinslot } from './slot-keys.ts';
+
+const DISABLED = 'ERR This instance has cluster support disabled';
+
+const slots: AdminSubcommand = {
+  tips: ['nondeterministic_output'],
+  summary: 'Returns the ranges of slots with their nodes.',
+  complexity: 'O(N)',
+  run(call): void {
+    const { host, port } = loneAddressFor(call);
+    call.reply.value([[0, 16383, [host, port, call.server.runId, {}]]]);
+  },
+  onRing(call, _ring, host) {
+    return Promise.resolve(slotsReply(ringFor(call, host), call.db, call.session));
+  },
+};
 
 export const cluster: AdminContainer = {
   name: 'cluster',
@@ -12,7 +28,7 @@ export const cluster: AdminContainer = {
   summary: 'Describes the ring in the format that Redis Cluster clients expect.',
   helpSince: '5.0.0',
   shared: { flags: ['stale'] },
-  subcommands: {
+  subcommands: unlessDisabled({
     countkeysinslot: clusterCountkeysinslot,
     getkeysinslot: clusterGetkeysinslot,
     /** A standalone node returns the same error as Redis without cluster support. */
@@ -23,7 +39,7 @@ export const cluster: AdminContainer = {
         // On a standalone node, return an error. Tools that get a successful CLUSTER INFO reply assume that the node is
         // in a cluster, and look for other members. Cluster clients are unaffected by the error, because they use
         // CLUSTER SLOTS.
-        call.reply.error('ERR This instance has cluster support disabled');
+        call.reply.error(DISABLED);
       },
       onRing(call, _ring, host) {
         const lines = infoText(host, call.db);
@@ -77,17 +93,29 @@ export const cluster: AdminContainer = {
         return Promise.resolve(shardsReply(ringFor(call, host), call.db));
       },
     },
-    slots: {
-      tips: ['nondeterministic_output'],
-      summary: 'Returns the ranges of slots with their nodes.',
-      complexity: 'O(N)',
-      run(call): void {
-        const { host, port } = loneAddressFor(call);
-        call.reply.value([[0, 16383, [host, port, call.server.runId, {}]]]);
-      },
-      onRing(call, _ring, host) {
-        return Promise.resolve(slotsReply(ringFor(call, host), call.db, call.session));
-      },
-    },
-  },
+    slots,
+  }),
 };
+
+/** Torc's own client and `torc import` use this command to find the leaders if CLUSTER is disabled. */
+export const torcSlots: AdminRow = {
+  ...slots,
+  name: 'torc.slots',
+  flags: ['stale', 'no_multi'],
+  since: '0.3.0',
+  summary: 'Like CLUSTER SLOTS, but also works with `--cluster-enabled no`.',
+};
+
+/** Makes the subcommands fail with `--cluster-enabled no`, as they do on a Redis server without cluster support. */
+function unlessDisabled(subcommands: Record<string, AdminSubcommand>): Record<string, AdminSubcommand> {
+  const guarded = ({ begin, onRing, run, ...declared }: AdminSubcommand): AdminSubcommand => ({
+    ...declared,
+    run: (call) => (call.server.clusterEnabled ? run(call) : call.reply.error(DISABLED)),
+    ...(begin && { begin: (call) => (call.server.clusterEnabled ? begin(call) : undefined) }),
+    ...(onRing && {
+      onRing: (call, ...rest) =>
+        call.server.clusterEnabled ? onRing(call, ...rest) : Promise.resolve(answerError(DISABLED)),
+    }),
+  });
+  return Object.fromEntries(Object.entries(subcommands).map(([name, one]) => [name, guarded(one)]));
+}

@@ -3,9 +3,11 @@ import { machine, release, type } from 'node:os';
 import { REDIS_VERSION } from '@torc/commands/scripting/lua/redis-library';
 import type { NodeFigures, TorcNode } from '@torc/node/node';
 import type { CommandCounts } from './command-stats.ts';
-import type { ServerInfo } from '../server-info.ts';
+import type { AdminCall, ServerInfo } from '../server-info.ts';
 import { clusterFields } from '../cluster/cluster-view.ts';
 import type { RingHost } from '../ring-host.ts';
+import { sentinelInfo, sentinelView } from '../sentinel/sentinel-view.ts';
+import { type ServerMode, serverMode } from '../server-mode.ts';
 
 export interface InfoSection {
   readonly title: string;
@@ -14,7 +16,18 @@ export interface InfoSection {
   readonly fields: Readonly<Record<string, string | number>>;
 }
 
-export function infoSections(node: TorcNode, info: ServerInfo, host?: RingHost): readonly InfoSection[] {
+/** The sections that the Sentinel port shares with the client port. */
+const SENTINEL_SECTIONS: readonly string[] = ['Server', 'Clients', 'Stats', 'CPU'];
+
+export function infoSections(call: AdminCall): readonly InfoSection[] {
+  const mode = serverMode(call);
+  const sections = nodeSections(call, mode);
+  if (mode !== 'sentinel') return sections;
+  const shared = sections.filter(({ title }) => SENTINEL_SECTIONS.includes(title));
+  return [...shared, { title: 'Sentinel', fields: sentinelInfo(sentinelView(call)) }];
+}
+
+function nodeSections({ node, server: info, ringHost: host }: AdminCall, mode: ServerMode): readonly InfoSection[] {
   const figures = node.figures();
   const uptimeSeconds = Math.max(0, Math.floor((node.wallMs() - info.startedWallMs) / 1000));
   const cpu = info.cpuSeconds();
@@ -24,7 +37,7 @@ export function infoSections(node: TorcNode, info: ServerInfo, host?: RingHost):
       fields: {
         redis_version: REDIS_VERSION,
         torc_version: info.version,
-        redis_mode: host === undefined ? 'standalone' : 'cluster',
+        redis_mode: mode,
         os: `${type()} ${release()} ${machine()}`,
         arch_bits: /64|s390x/.test(machine()) ? 64 : 32,
         process_id: info.processId(),
@@ -60,7 +73,7 @@ export function infoSections(node: TorcNode, info: ServerInfo, host?: RingHost):
     { title: 'Commandstats', isExtra: true, fields: commandStats(info) },
     { title: 'Latencystats', isExtra: true, fields: latencyStats(info) },
     { title: 'Errorstats', fields: errorStats(info) },
-    { title: 'Cluster', fields: host === undefined ? { cluster_enabled: 0 } : clusterFields(host, 0) },
+    { title: 'Cluster', fields: host && mode === 'cluster' ? clusterFields(host, 0) : { cluster_enabled: 0 } },
     { title: 'Keyspace', fields: keyspace(node, figures.keysByDb) },
     torcSection(node, figures, info, host),
   ];

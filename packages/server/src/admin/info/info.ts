@@ -16,7 +16,7 @@ export const info: AdminRow = {
   mayQueue: () => true,
   run(call): void {
     const asked = namesOf(call);
-    const sections = infoSections(call.node, call.server, call.ringHost).filter((one) => isAsked(asked, one));
+    const sections = infoSections(call).filter((one) => isAsked(asked, one));
     const texts = sections.map(({ title, fields }) => {
       const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
       return `# ${title}\r\n${lines.join('')}`;

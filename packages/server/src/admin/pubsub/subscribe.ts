@@ -53,6 +53,7 @@ function subscribe(call: AdminCall, kind: TopicKind, word: string): void {
   const subscriber = (session.subscriber ??= server.newSubscriber(session.id));
   for (const name of names) {
     if (subscriber !== undefined) subscriptions.add(subscriber, kind, name);
+    server.masterWatch.subscribed(session, kind, name);
     confirm(call, kind, word, name);
   }
 }

@@ -1,4 +1,7 @@
-/** ROLE: always `master`, as in INFO, because every node accepts writes and has no replicas in Redis's sense. */
+/**
+ * ROLE: `master`, as in INFO, because every node accepts writes and has no replicas in Redis's sense. Sentinel clients
+ * check this after they connect, so it must also hold on a node that another node has named as the master.
+ */
 import type { AdminRow } from '../server-info.ts';
 
 export const role: AdminRow = {
@@ -6,6 +9,7 @@ export const role: AdminRow = {
   flags: ['noscript', 'loading', 'stale', 'fast'],
   categories: ['admin', 'dangerous'],
   since: '2.8.12',
-  summary: 'Returns `master`, on every node.',
-  run: ({ reply }) => reply.value(['master', 0, []]),
+  summary: 'Returns `master`, on every node; on the Sentinel port, `sentinel`.',
+  run: ({ reply, server, session }) =>
+    reply.value(session.isOnSentinelPort ? ['sentinel', [server.sentinelName]] : ['master', 0, []]),
 };

@@ -72,6 +72,7 @@ export class Departure {
    */
   notice(call: AdminCall): Render | undefined {
     const { ringHost: host } = call;
+    if (!call.server.clusterEnabled) return undefined;
     const isUnderstood = call.reply.protocol === 3 && Number.parseInt(call.session.libraryVersion, 10) >= 6;
     // Send the `SMIGRATED` push message only to node-redis clients that support it, and only if the node does not
     // redirect with `MOVED`. A client that got both would close the connection while still handling the push message.

@@ -20,6 +20,7 @@ export function movedReply(call: AdminCall, command: Command, departure: Departu
   const { args, db, ringHost: host } = call;
   const isForAll = host?.redirect === 'moved';
   if (host === undefined || call.session.isHttp || (!isForAll && !isNodeRedis(call.session))) return undefined;
+  if (!call.server.clusterEnabled) return undefined;
   const { ring, leaders } = host;
   const [keyAt = 0] = keyArguments(command, args);
   const position = positionOf(args.bytes, args.starts[keyAt] as number, args.ends[keyAt] as number);

@@ -247,6 +247,8 @@ export const WITHOUT_DATA: readonly string[] = names(`
   torc.change|cancel torc.change|pause torc.change|plan torc.change|resume torc.db|cancel torc.db|clearuses
   torc.db|layout torc.db|list torc.dc|apply torc.dc|list torc.dc|plan torc.hot torc.join torc.level torc.moves
   torc.quiesce torc.status torc.topology torc.voters unwatch wait
+  sentinel|ckquorum sentinel|get-master-addr-by-name sentinel|master sentinel|masters sentinel|myid sentinel|replicas
+  sentinel|sentinels sentinel|slaves torc.slots
 `);
 
 /** Commands that start paced background work, or read one page of it, and wait for the result. */

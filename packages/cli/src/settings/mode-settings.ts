@@ -1,0 +1,40 @@
+/** The settings that decide which kinds of Redis server a node imitates: a single one, a cluster, a Sentinel. */
+import { DEFAULT_SENTINEL_NAME } from '@torc/server/serve-defaults';
+import { InvalidArgumentError } from 'commander';
+import { choice, option, type Setting, type StartOptions, text, whole } from './setting.ts';
+
+export const MODE_SETTINGS: readonly Setting[] = [
+  choice(
+    'cluster-enabled',
+    'with "no", INFO, HELLO and CLUSTER answer as a single Redis server does, for clients that would otherwise switch to cluster mode',
+    'yes',
+    ['yes', 'no'],
+    (chosen) => ({ clusterEnabled: chosen === 'yes' }),
+  ),
+  text(
+    'sentinel-name',
+    'name',
+    'master name that Sentinel clients ask for; use the same value on all nodes',
+    DEFAULT_SENTINEL_NAME,
+    (sentinelName) => {
+      // Sentinel's events separate their fields with spaces, and INFO with commas.
+      if (/^[\w.:-]{1,128}$/.test(sentinelName)) return { sentinelName };
+      throw new InvalidArgumentError('expected up to 128 letters, digits and the characters _ . : -');
+    },
+  ),
+  whole(
+    'sentinel-port',
+    'also act as a Sentinel on this port, with TLS if --tls-port is set; most Sentinel clients can use --port instead',
+    undefined,
+    [1, 65_535],
+    option('sentinelPort'),
+  ),
+];
+
+export function modeProblems({ clusterEnabled, keyScope, redirect }: StartOptions): string[] {
+  if (clusterEnabled !== false) return [];
+  return [
+    ...(redirect === 'moved' ? ['--redirect moved'] : []),
+    ...(keyScope === 'node' ? ['--key-scope node'] : []),
+  ].map((flag) => `${flag} is for cluster clients, which --cluster-enabled no turns away: remove one of the two`);
+}

@@ -1,0 +1,135 @@
+/** Compares the replies of a ring with those of a real Sentinel, and tests the Sentinel port, logins and TLS. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { describe, test } from 'node:test';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { SecretFiles } from '@torc/testkit/clients/user-talk';
+import { TestAuthority } from '@torc/testkit/processes/certificates';
+import { freePorts, freeRow } from '@torc/testkit/processes/free-ports';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { joined } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
+import { Line } from '../differential/pair.ts';
+import { line } from '../differential/reply-tree.ts';
+
+const LIMIT_MS = 120_000;
+
+interface Ports {
+  readonly client: number;
+  readonly sentinel: number;
+  readonly tls: number;
+}
+
+/** Starts one node or a ring, in which every Sentinel port is at the same distance from its client port. */
+async function startNodes(
+  stack: AsyncDisposableStack,
+  count: number,
+  flagsOf: (name: string, ports: Ports) => Promise<readonly string[]>,
+): Promise<Ports[]> {
+  const first = await freeRow(4 * count);
+  const all = Array.from({ length: count }, (_, at) => first + 4 * at);
+  const peers = all.map((port, at) => `n${at + 1}=127.0.0.1:${port + 3}/resp=${port}`).join();
+  const started = all.map(async (port, at) => {
+    const [name, ports] = [`n${at + 1}`, { client: port, sentinel: port + 1, tls: port + 2 }];
+    const ring = count === 1 ? [] : ['--bootstrap', '--node', name, '--peers', peers];
+    const own = ['--port', String(port), '--sentinel-port', String(ports.sentinel), ...(await flagsOf(name, ports))];
+    const node = stack.use(await TorcProcess.start(...ring, ...own));
+    if (count > 1) await joined(node);
+    return ports;
+  });
+  return Promise.all(started);
+}
+
+/** Starts a master, a replica and two Sentinels, and returns the port of a Sentinel that knows them all. */
+async function startRedis(stack: AsyncDisposableStack): Promise<number> {
+  const files = stack.use(new SecretFiles());
+  const master = stack.use(await RedisProcess.start('--repl-diskless-sync-delay', '0'));
+  stack.use(await RedisProcess.start('--replicaof', '127.0.0.1', String(master.port)));
+  await until('the replica is connected', LIMIT_MS, async () => {
+    return (await repliesOf(master.port, 'INFO replication')).join().includes('state=online') || undefined;
+  });
+  const ports = await freePorts(2);
+  for (const port of ports) {
+    const config = `port ${port}\nbind 127.0.0.1\nsentinel monitor cache 127.0.0.1 ${master.port} 2\n`;
+    const child = spawn('redis-server', [files.write(`${port}.conf`, config), '--sentinel'], { stdio: 'ignore' });
+    stack.defer(() => void child.kill('SIGKILL'));
+  }
+  const [port = 0] = ports;
+  await until('the Sentinel knows the others', LIMIT_MS, async () => {
+    const asked = ['INFO sentinel', 'SENTINEL replicas cache', 'SENTINEL sentinels cache'];
+    const text = (await repliesOf(port, ...asked).catch(() => [])).join();
+    return (/slaves=1,sentinels=2.*"ok"/s.test(text) && !text.includes('disconnected')) || undefined;
+  });
+  return port;
+}
+
+async function repliesOf(port: number, ...commands: readonly string[]): Promise<string[]> {
+  const connection = await Line.open(port);
+  const replies = await connection.send(commands.map((command) => command.split(' ')));
+  connection.socket.destroy();
+  return replies.map(line);
+}
+
+/** Hides ids, versions, ports and other numbers. Types, field names and their order remain. */
+function masked(reply: string): string {
+  return reply.replaceAll(/[\da-f]{40}/g, 'ID').replaceAll(/\d+/g, 'N');
+}
+
+const QUERIES = [
+  ...['get-master-addr-by-name', 'master', 'replicas', 'slaves', 'sentinels', 'ckquorum'].flatMap((subcommand) =>
+    ['', ' cache', ' CACHE', ' cache2', ' cache x'].map((name) => `SENTINEL ${subcommand}${name}`),
+  ),
+  ...['SENTINEL', 'SENTINEL masters', 'SENTINEL myid', 'SENTINEL nope', 'PING'],
+];
+
+test('replies have the form of a real Sentinel', { skip: torcOnly || redisServerMissing }, async () => {
+  await using stack = new AsyncDisposableStack();
+  const [redis, [n1, n2]] = await Promise.all([
+    startRedis(stack),
+    startNodes(stack, 2, () => Promise.resolve(['--sentinel-name', 'cache'])),
+  ]);
+  assert.ok(n1 !== undefined && n2 !== undefined);
+  for (const hello of ['HELLO 2', 'HELLO 3']) {
+    const asked = [hello, 'ROLE', 'GET key', ...QUERIES];
+    const expected = (await repliesOf(redis, ...asked)).map(masked);
+    assert.deepEqual((await repliesOf(n1.sentinel, ...asked)).map(masked), expected);
+    assert.deepEqual((await repliesOf(n1.client, ...asked)).map(masked).slice(3), expected.slice(3));
+  }
+  const [info = '', others = ''] = await repliesOf(n1.sentinel, 'INFO', 'SENTINEL sentinels cache');
+  assert.match(info, /redis_mode:sentinel.*master0:name=cache,status=ok,address=127.0.0.1:\d+,slaves=1,sentinels=2/s);
+  assert.match(others, new RegExp(`"${n2.sentinel}"`));
+  assert.match((await repliesOf(n1.client, 'SENTINEL sentinels cache')).join(), new RegExp(`"${n2.client}"`));
+});
+
+describe('with a password and TLS', { skip: torcOnly }, () => {
+  for (const count of [1, 2]) {
+    test(`${count} node(s) answer after a login, with ports of the kind that the client uses`, async () => {
+      await using stack = new AsyncDisposableStack();
+      const authority = stack.use(await TestAuthority.make());
+      const password = stack.use(new SecretFiles()).write('password', 'secret');
+      const nodes = await startNodes(stack, count, async (name, { tls }) => [
+        ...['--requirepass-file', password, '--tls-port', String(tls), '--tls-auth-clients', 'no'],
+        ...(await authority.node(name)).flags,
+      ]);
+      const ca = readFileSync(`${authority.folder}/ca.crt`);
+      for (const kind of ['client', 'tls', 'sentinel'] as const) {
+        const port = nodes[0]?.[kind] ?? 0;
+        using client = await (kind === 'client' ? RawClient.connect(port) : RawClient.connectTls(port, { ca }));
+        const ask = (): Promise<unknown> => client.command('SENTINEL', 'get-master-addr-by-name', 'mymaster');
+        assert.match(((await ask()) as Error).message, /^NOAUTH/);
+        await client.command('AUTH', 'secret');
+        const addresses = nodes.map((ports) => `127.0.0.1,${kind === 'client' ? ports.client : ports.tls}`);
+        const named = ((await ask()) as Buffer[]).join();
+        assert.ok(addresses.includes(named), `the ${kind} port names ${named}`);
+      }
+    });
+  }
+});
+
+test('a Sentinel port that is taken stops the start', { skip: torcOnly }, async () => {
+  await using other = await TorcProcess.start();
+  await assert.rejects(TorcProcess.start('--sentinel-port', String(other.port)), /choose another with --sentinel-port/);
+});
