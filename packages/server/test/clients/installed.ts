@@ -17,7 +17,17 @@ const LANGUAGES = {
   go: { needs: 'Go (Debian: golang-go) and its module proxy', steps: ['go build -buildvcs=false -o dbsize .'] },
   // The current go-redis needs a newer Go than Debian has, so only the deep tests use it.
   'go-cluster': { needs: 'Go 1.26 or newer and its module proxy', steps: ['go build -buildvcs=false -o probe .'] },
+  java: {
+    needs: 'Java 17 or newer, Maven (Debian: default-jdk-headless, maven) and Maven Central',
+    steps: [
+      'mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies -DoutputDirectory=lib',
+      'javac -proc:none -cp lib/* SentinelProbe.java Sessions.java',
+    ],
+  },
 } as const;
+
+/** The arguments of `java` before the name of a class. */
+export const JAVA_ARGUMENTS: readonly string[] = ['-XX:TieredStopAtLevel=1', '-cp', '.:lib/*'];
 
 export interface Installed {
   readonly folder: string;

@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { BULLMQ, CELERY, killLeader, node, QueueRun, RQ, SIDEKIQ, skip, startRing } from './job-queues.ts';
+import { BULLMQ, CELERY, killLeader, node, QueueRun, RQ, SHARDED_DB, SIDEKIQ, skip, startRing } from './job-queues.ts';
 
 const options = { skip, timeout: 600_000 };
 
@@ -28,9 +28,10 @@ test('on a standalone node', options, async () => {
   await runQueues(torc.port, () => Promise.resolve());
 });
 
-test('on a ring like that of npm start, while the leader is killed', options, async () => {
+test('on a ring, while the leader is killed', options, async () => {
   await using ring = await startRing();
   const { port } = ring.node(1);
-  await Promise.all([runFeatures(`redis://127.0.0.1:${port}/1`), runFeatures(`redis://127.0.0.1:${port}/0`, '{bull}')]);
+  const url = `redis://127.0.0.1:${port}`;
+  await Promise.all([runFeatures(url), runFeatures(`${url}/${SHARDED_DB}`, '{bull}')]);
   await runQueues(port, () => killLeader(ring, BULLMQ));
 });

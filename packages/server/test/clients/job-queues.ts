@@ -29,30 +29,33 @@ export interface JobQueue {
   readonly producer: string;
 }
 
+/** The only sharded database of the ring. */
+export const SHARDED_DB = 15;
+
 function bullMq(db: number, prefix = ''): JobQueue {
   const [worker = '', producer = ''] = ['worker', 'producer'].map((role) => `node bullmq-jobs.mjs ${role} ${prefix}`);
   return { name: `BullMQ in database ${db}`, db, cwd: node.folder, worker, producer };
 }
 
-export const BULLMQ = bullMq(1);
-export const BULLMQ_SHARDED = bullMq(0, '{bull}');
+export const BULLMQ = bullMq(0);
+export const BULLMQ_SHARDED = bullMq(SHARDED_DB, '{bull}');
 export const CELERY: JobQueue = {
   name: 'Celery',
-  db: 1,
+  db: 0,
   cwd: python.folder,
   worker: 'venv/bin/python -m celery -A celery_jobs worker --concurrency 2',
   producer: 'venv/bin/python celery_jobs.py',
 };
 export const RQ: JobQueue = {
   name: 'RQ',
-  db: 1,
+  db: 0,
   cwd: python.folder,
   worker: 'venv/bin/python -m rq.cli worker --url URL',
   producer: 'venv/bin/python rq_jobs.py',
 };
 export const SIDEKIQ: JobQueue = {
   name: 'Sidekiq',
-  db: 1,
+  db: 0,
   cwd: fileURLToPath(new URL('ruby', import.meta.url)),
   worker: 'sidekiq -r ./sidekiq_jobs.rb',
   producer: 'ruby sidekiq_jobs.rb',
@@ -75,7 +78,7 @@ export class QueueRun implements Disposable {
   constructor(queue: JobQueue, port: number) {
     this.#queue = queue;
     writeFileSync(this.#completedFile, '');
-    const url = `redis://127.0.0.1:${port}/${queue.db}`;
+    const url = `redis://127.0.0.1:${port}${queue.db === 0 ? '' : `/${queue.db}`}`;
     const env = { ...process.env, REDIS_URL: url, COMPLETED_FILE: this.#completedFile };
     const log = (chunk: Buffer): string => (this.#log = (this.#log + chunk.toString()).slice(-3000));
     const start = (line: string): ChildProcess => {
@@ -135,11 +138,9 @@ export class QueueRun implements Disposable {
   }
 }
 
-/**
- * Starts a ring like that of `npm start`. Its first node leads nothing, so its clients survive every leader's death.
- */
+/** Starts a ring whose first node leads nothing, so that its clients survive every leader's death. */
 export async function startRing(): Promise<TorcRing> {
-  const ring = await TorcRing.start(3, undefined, '--unsharded', '1-15');
+  const ring = await TorcRing.start(3, undefined, '--unsharded', '0-14');
   using client = await RawClient.connect(ring.node(1).port);
   await client.command('TORC.QUIESCE', 'n1', '3600000');
   return ring;
@@ -150,8 +151,8 @@ export async function killLeader(ring: TorcRing, { db }: JobQueue): Promise<void
   const victim = await until('a node other than the first leads the queue', LIMIT_MS, async () => {
     const statuses = await Promise.all(ring.nodes.map(statusOf));
     const classes = statuses[0]?.ring?.classes ?? [];
-    const leaders = classes.find(({ name }) => name === (db === 0 ? 'default' : 'unsharded'))?.leaders ?? [];
-    const leader = leaders[db === 0 ? Math.floor((BULL_SLOT * leaders.length) / 16_384) : db];
+    const leaders = classes.find(({ name }) => name === (db === SHARDED_DB ? 'default' : 'unsharded'))?.leaders ?? [];
+    const leader = leaders[db === SHARDED_DB ? Math.floor((BULL_SLOT * leaders.length) / 16_384) : db];
     const at = statuses.findIndex((status) => status.ring?.actor === leader);
     return at > 0 ? at + 1 : undefined;
   });

@@ -8,7 +8,7 @@ export interface TestedProgram {
   /** The package, as the manifest of its environment spells it. */
   readonly library: string;
   /** The folder whose manifest pins the version; `root` is the repository, and `system` the machine's own package. */
-  readonly environment: 'node' | 'python' | 'go' | 'root' | 'system';
+  readonly environment: 'node' | 'python' | 'go' | 'java' | 'root' | 'system';
   /** The features that the test uses. */
   readonly covers: string;
   /** A program in the environment's folder, which is given the ports of a ring and prints `done`. */
@@ -34,6 +34,9 @@ const LOCKS = { ...LIMITS, covers: 'no lock is held twice while a leader is kill
 
 const JOBS = { covers: 'no job is lost while a leader is killed', test: 'clients/job-queues.ts' } as const;
 
+const SENTINEL = { covers: 'Sentinel, while the master is killed', test: 'clients/sentinel.long.test.ts' } as const;
+const FRAMEWORK = { test: 'clients/frameworks.long.test.ts' } as const;
+
 const REDIS_CLI = { name: 'redis-cli', library: 'redis-cli', environment: 'system' } as const;
 const IOREDIS = { name: 'ioredis', library: 'ioredis', environment: 'node' } as const;
 const NODE_REDIS = { name: 'node-redis', library: 'redis', environment: 'node' } as const;
@@ -53,19 +56,31 @@ export const TESTED_PROGRAMS: readonly TestedProgram[] = [
   { ...IOREDIS, environment: 'root', covers: 'pipelines and reconnecting', test: 'e2e/ioredis.test.ts' },
   { ...IOREDIS, ...LOGIN },
   { ...IOREDIS, ...FAILURES },
+  { ...IOREDIS, ...SENTINEL },
   { ...IOREDIS, ...PUBSUB, script: 'pubsub.mjs' },
   { ...NODE_REDIS, environment: 'root', covers: 'RESP2, RESP3 and reconnecting', test: 'e2e/node-redis.test.ts' },
   { ...NODE_REDIS, ...LOGIN },
   { ...NODE_REDIS, ...FAILURES },
+  { ...NODE_REDIS, ...SENTINEL },
   { ...NODE_REDIS, ...PUBSUB, test: 'clients/node/pubsub.mjs' },
   { ...NODE_REDIS, covers: '`useReplicas`', script: 'use-replicas.mjs' },
   { ...REDIS_PY, covers: '`pipeline()` and `WATCH`', script: 'pipeline.py' },
   { ...REDIS_PY, ...LOGIN },
   { ...REDIS_PY, ...FAILURES },
+  { ...REDIS_PY, ...SENTINEL },
   { ...REDIS_PY, covers: 'pub/sub and keyspace events', script: 'pubsub.py' },
   { ...LOCKS, ...REDIS_PY, covers: `\`lock()\`: ${LOCKS.covers}` },
   { ...GO_REDIS, covers: '`DBSize`, also in cluster mode', test: 'clients/programs.long.test.ts' },
   { ...GO_REDIS, ...LOGIN },
+  { ...GO_REDIS, ...SENTINEL },
+  {
+    name: 'rueidis',
+    library: 'github.com/redis/rueidis',
+    environment: 'go',
+    covers: '`MGET` across slots, with `--cluster-enabled no` and `DisableCache`',
+    test: 'clients/cluster-disabled.long.test.ts',
+  },
+  { ...SENTINEL, name: 'Lettuce', library: 'lettuce-core', environment: 'java' },
   { name: 'Django', library: 'Django', environment: 'python', covers: 'the cache API', script: 'django-cache.py' },
   {
     ...LOCKS,
@@ -96,6 +111,30 @@ export const TESTED_PROGRAMS: readonly TestedProgram[] = [
   },
   { ...JOBS, name: 'RQ', library: 'rq', environment: 'python' },
   { ...JOBS, name: 'Sidekiq', library: 'sidekiq', environment: 'system' },
+  { ...FRAMEWORK, name: 'Bull', library: 'bull', environment: 'node', covers: 'delays, retries, priorities' },
+  { ...FRAMEWORK, name: 'Dramatiq', library: 'dramatiq', environment: 'python', covers: 'delays, retries, results' },
+  { ...FRAMEWORK, name: 'Laravel', library: 'laravel', environment: 'system', covers: 'the queue: delays, retries' },
+  {
+    ...FRAMEWORK,
+    name: 'Django Channels',
+    library: 'channels_redis',
+    environment: 'python',
+    covers: '`group_send` and `flush`, in both layers of channels_redis',
+  },
+  {
+    ...FRAMEWORK,
+    name: 'Flask-Limiter',
+    library: 'Flask-Limiter',
+    environment: 'python',
+    covers: 'all strategies, and `reset`',
+  },
+  {
+    ...FRAMEWORK,
+    name: 'Spring Session',
+    library: 'spring-session-data-redis',
+    environment: 'java',
+    covers: 'a changed session id, with and without the index',
+  },
   {
     name: 'connect-redis',
     library: 'connect-redis',

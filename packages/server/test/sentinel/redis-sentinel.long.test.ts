@@ -82,7 +82,11 @@ const QUERIES = [
   ...['get-master-addr-by-name', 'master', 'replicas', 'slaves', 'sentinels', 'ckquorum'].flatMap((subcommand) =>
     ['', ' cache', ' CACHE', ' cache2', ' cache x'].map((name) => `SENTINEL ${subcommand}${name}`),
   ),
-  ...['SENTINEL', 'SENTINEL masters', 'SENTINEL myid', 'SENTINEL nope', 'PING'],
+  'SENTINEL',
+  'SENTINEL masters',
+  'SENTINEL myid',
+  'SENTINEL nope',
+  'PING',
 ];
 
 test('replies have the form of a real Sentinel', { skip: torcOnly || redisServerMissing }, async () => {
@@ -110,10 +114,10 @@ describe('with a password and TLS', { skip: torcOnly }, () => {
       await using stack = new AsyncDisposableStack();
       const authority = stack.use(await TestAuthority.make());
       const password = stack.use(new SecretFiles()).write('password', 'secret');
-      const nodes = await startNodes(stack, count, async (name, { tls }) => [
-        ...['--requirepass-file', password, '--tls-port', String(tls), '--tls-auth-clients', 'no'],
-        ...(await authority.node(name)).flags,
-      ]);
+      const nodes = await startNodes(stack, count, async (name, { tls }) => {
+        const { flags } = await authority.node(name);
+        return [...flags, '--tls-port', String(tls), '--tls-auth-clients', 'no', '--requirepass-file', password];
+      });
       const ca = readFileSync(`${authority.folder}/ca.crt`);
       for (const kind of ['client', 'tls', 'sentinel'] as const) {
         const port = nodes[0]?.[kind] ?? 0;

@@ -2,7 +2,10 @@ module programs
 
 go 1.19
 
-require github.com/redis/go-redis/v9 v9.17.2
+require (
+	github.com/redis/go-redis/v9 v9.17.2
+	github.com/redis/rueidis v1.0.14-go1.18
+)
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect

@@ -1,5 +1,5 @@
 // Writes 200 keys with go-redis and prints DBSize. Arguments: "single" or "cluster", and the port of a node.
-// With "login" in front of the arguments it runs login.go instead.
+// With "login", "sentinel" or "rueidis" as the first argument, it runs the file of that name instead.
 package main
 
 import (
@@ -28,12 +28,20 @@ func connect(kind, address string) redis.UniversalClient {
 }
 
 func main() {
-	if os.Args[1] == "login" {
+	switch os.Args[1] {
+	case "login":
 		login(os.Args[2:])
-		return
+	case "sentinel":
+		sentinelProbe(os.Args[2:])
+	case "rueidis":
+		rueidisMget(os.Args[2])
+	default:
+		dbSize(connect(os.Args[1], "127.0.0.1:"+os.Args[2]))
 	}
+}
+
+func dbSize(client redis.UniversalClient) {
 	ctx := context.Background()
-	client := connect(os.Args[1], "127.0.0.1:"+os.Args[2])
 	if get := must(client.Command(ctx).Result())["get"]; !get.ReadOnly || get.FirstKeyPos != 1 {
 		log.Fatalf("COMMAND describes GET as %+v", get)
 	}

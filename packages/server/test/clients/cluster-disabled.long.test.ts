@@ -1,0 +1,89 @@
+/** With `--cluster-enabled no`, a node looks like a single Redis server, and Torc's own tools keep working. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { SecretFiles } from '@torc/testkit/clients/user-talk';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { Line } from '../differential/pair.ts';
+import { line } from '../differential/reply-tree.ts';
+import { installed } from './installed.ts';
+
+const TORC = ['--conditions=torc-src', fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url))];
+const FLAGS = ['--cluster-enabled', 'no'];
+const go = installed('go');
+
+const QUERIES = [
+  ...['SLOTS', 'SHARDS', 'NODES', 'INFO', 'MYID', 'KEYSLOT a', 'COUNTKEYSINSLOT 1', 'GETKEYSINSLOT 1 1', 'KEYSLOT'].map(
+    (subcommand) => `CLUSTER ${subcommand}`,
+  ),
+  'INFO cluster',
+  'CONFIG GET cluster-enabled',
+];
+
+async function outputOf(file: string, args: readonly string[], options: object): Promise<string> {
+  const { stdout } = await promisify(execFile)(file, args, { ...options, timeout: 120_000, killSignal: 'SIGKILL' });
+  return stdout.trim();
+}
+
+function torc(port: number, ...args: readonly string[]): Promise<string> {
+  const env = { ...process.env, TORC_URL: `redis://127.0.0.1:${port}` };
+  return outputOf(process.execPath, [...TORC, ...args], { env });
+}
+
+/** The replies to `QUERIES` in both protocols, and the modes in HELLO and INFO. */
+async function selfDescription(port: number): Promise<unknown> {
+  const connection = await Line.open(port);
+  const ask = async (...commands: readonly string[]): Promise<string[]> =>
+    (await connection.send(commands.map((command) => command.split(' ')))).map(line);
+  const resp2 = await ask(...QUERIES);
+  const modes = (await ask('HELLO 3', 'INFO server')).map((reply) => /standalone|cluster/.exec(reply)?.[0]);
+  const resp3 = await ask(...QUERIES);
+  connection.socket.destroy();
+  return { resp2, modes, resp3 };
+}
+
+describe('--cluster-enabled no', { skip: torcOnly }, () => {
+  let ring: TorcRing;
+  let standalone: TorcProcess;
+  before(async () => {
+    [ring, standalone] = await Promise.all([TorcRing.start(3, undefined, ...FLAGS), TorcProcess.start(...FLAGS)]);
+  });
+  after(() => Promise.all([ring[Symbol.asyncDispose](), standalone.remove()]));
+  const ports = (): number[] => [ring.node(1).port, standalone.port];
+
+  test('INFO, HELLO and CLUSTER answer as a single Redis does', { skip: redisServerMissing }, async () => {
+    await using redis = await RedisProcess.start();
+    const expected = await selfDescription(redis.port);
+    for (const port of ports()) assert.deepEqual(await selfDescription(port), expected);
+  });
+
+  test('rueidis runs MGET on keys of different slots', { skip: go.missing }, async () => {
+    for (const port of ports()) {
+      assert.equal(await outputOf('./dbsize', ['rueidis', String(port)], { cwd: go.folder }), '[1 2]');
+    }
+  });
+
+  test("Torc's commands work, and can still find all nodes", async () => {
+    using files = new SecretFiles();
+    const file = files.write('keys.jsonl', '');
+    const [first = 0, second = 0] = ports();
+    await torc(first, 'put', 'greeting', 'hello');
+    await torc(first, 'export', file, '--overwrite');
+    await torc(second, 'import', file, '--replace');
+    assert.equal(await torc(second, 'get', 'greeting'), 'hello');
+    using client = await RawClient.connect(first);
+    const [range] = (await client.command('TORC.SLOTS')) as unknown[][];
+    assert.equal(range?.slice(2).length, 3);
+  });
+
+  test('settings for cluster clients are rejected', async () => {
+    await assert.rejects(TorcProcess.start(...FLAGS, '--redirect', 'moved'), /--redirect moved is for cluster clients/);
+    await assert.rejects(TorcProcess.start(...FLAGS, '--key-scope', 'node'), /--key-scope node is for cluster clients/);
+  });
+});

@@ -1,0 +1,48 @@
+/**
+ * Programs that assume a single Redis server do their main job with only a host and a port, on a ring whose database 0
+ * is unsharded. Each is given the ports of the ring, a follower's first, and prints `done`.
+ */
+import assert from 'node:assert/strict';
+import { execFile, spawnSync } from 'node:child_process';
+import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { type Installed, installed, JAVA_ARGUMENTS } from './installed.ts';
+
+const [node, python, java] = [installed('node'), installed('python'), installed('java')];
+const hasLaravel = spawnSync('php', ['-r', 'new Redis(); require "Illuminate/Queue/autoload.php";']).status === 0;
+const php: Installed = {
+  folder: fileURLToPath(new URL('php', import.meta.url)),
+  missing: !hasLaravel && 'needs PHP and Laravel (Debian: php-cli, php-redis, php-illuminate-{events,queue,redis})',
+};
+
+const PROGRAMS: readonly (readonly [name: string, Installed, file: string, ...args: string[]])[] = [
+  ['Bull', node, process.execPath, 'bull.mjs'],
+  ['Dramatiq', python, 'venv/bin/python', 'dramatiq-jobs.py'],
+  ['Django Channels', python, 'venv/bin/python', 'django-channels.py'],
+  ['Flask-Limiter', python, 'venv/bin/python', 'flask-limiter.py'],
+  ['Laravel', php, 'php', 'laravel-queue.php'],
+  ['Spring Session', java, 'java', ...JAVA_ARGUMENTS, 'Sessions'],
+];
+
+describe('frameworks on an unsharded database 0', { skip: torcOnly }, () => {
+  let ring: TorcRing;
+  before(async () => {
+    ring = await TorcRing.start(3, undefined, '--unsharded', '0-15');
+    // A quiesced node leads nothing, so it forwards every command.
+    using client = await RawClient.connect(ring.node(1).port);
+    await client.command('TORC.QUIESCE', 'n1', '3600000');
+  });
+  after(() => ring[Symbol.asyncDispose]());
+
+  for (const [name, { folder, missing }, file, ...args] of PROGRAMS) {
+    test(name, { skip: missing }, async () => {
+      const options = { cwd: folder, timeout: 120_000, killSignal: 'SIGKILL' } as const;
+      const { stdout } = await promisify(execFile)(file, [...args, ...ring.ports.map(String)], options);
+      assert.equal(stdout, 'done\n');
+    });
+  }
+});
