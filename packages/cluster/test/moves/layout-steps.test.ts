@@ -1,0 +1,64 @@
+/** The steps by which a database with data changes its layout. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { topologyOf } from '@torc/sim/cluster/cluster-world';
+import {
+  nextLayoutStep,
+  withAttempt,
+  withLayoutRequests,
+  withStagingClass,
+  withSwitch,
+} from '../../src/moves/layout-steps.ts';
+import type { Layout } from '../../src/topology/database-layout.ts';
+import { edited } from '../../src/topology/edits.ts';
+import { hasStagingClass, isAboutToShard, layoutRequestsOf, STAGING_CLASS } from '../../src/topology/layout-changes.ts';
+import { changeReplicas } from '../../src/topology/replica-edits.ts';
+import { type Topology, UNSHARDED_CLASS } from '../../src/topology/topology.ts';
+
+const TO_UNSHARDED = { db: 0, to: UNSHARDED_CLASS };
+
+function ringOf(members: number): Topology {
+  return topologyOf({
+    members: Array.from({ length: members }, (_, n) => ({ id: `n${n}`, host: `h${n}`, rack: 'r', dc: 'd', weight: 1 })),
+    partitionBits: 3,
+    classes: [{ name: 'default', copies: 3, copiesByDc: [] }],
+    buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'default' }],
+  });
+}
+
+function requested(topology: Topology, layout: Layout): Topology {
+  return withLayoutRequests(topology, [{ db: 0, layout }]) ?? assert.fail('the request changed nothing');
+}
+
+function numbersOf({ classes }: Topology): number[] {
+  return classes.flatMap(({ placements }) => placements.map(({ number }) => number));
+}
+
+test('with equal replicas, one switch ends the change and raises every placement number', () => {
+  const before = requested(ringOf(3), 'unsharded');
+  assert.deepEqual(nextLayoutStep(before), { kind: 'switch', ...TO_UNSHARDED });
+  const after = withSwitch(withAttempt(before, TO_UNSHARDED));
+  assert.deepEqual([layoutRequestsOf(after), nextLayoutStep(after)], [[], undefined]);
+  assert.ok(Math.min(...numbersOf(after)) > Math.max(...numbersOf(before)));
+  assert.deepEqual([isAboutToShard(after, 0), isAboutToShard(requested(after, 'sharded'), 0)], [false, true]);
+});
+
+test('a switch must directly follow the start of its attempt', () => {
+  const attempt = withAttempt(requested(ringOf(3), 'unsharded'), TO_UNSHARDED);
+  assert.throws(() => withSwitch(edited(attempt, {})), /directly follows/);
+});
+
+test('a change waits for a replica that is being rebuilt, and does not stage for it', () => {
+  const loss = { kind: 'rebuilding', placementClass: 'default', partition: 5, actor: 2 } as const;
+  assert.equal(nextLayoutStep(changeReplicas(requested(ringOf(3), 'unsharded'), [loss])), undefined);
+});
+
+test('with other replicas the database is staged, and cancelling removes the unused staging class', () => {
+  const before = requested(ringOf(5), 'unsharded');
+  assert.equal(nextLayoutStep(before)?.kind, 'stage');
+  const staging = withStagingClass(before, 0);
+  assert.deepEqual(nextLayoutStep(staging), { kind: 'switch', db: 0, to: STAGING_CLASS });
+  const step = nextLayoutStep(requested(staging, 'sharded'));
+  assert.ok(step?.kind === 'edit' && !hasStagingClass(step.next));
+  assert.ok(Math.min(...numbersOf(step.next)) > Math.max(...numbersOf(staging)));
+});
