@@ -1,13 +1,16 @@
 /**
  * Checks the order of pipelines on a ring whose nodes lose connections, hand over, crash and are cut off. Clients on
- * every node send pipelines to a sharded and an unsharded database, while others read the same keys. The run reports a
- * violation if:
+ * every node send pipelines to a sharded and an unsharded database, while others read the same keys. At the end, the
+ * sharded database changes its layout and back. The run reports a violation if:
  *
  * 1. a pipeline or its readers see anything but its commands, run one after another (`checkers/pipeline-order.ts`);
  * 2. an acknowledged SET is overwritten by an earlier one of its pipeline. Only this rule also applies to commands that
  *    were served without a leader.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
+import { layoutOf } from '@torc/cluster/topology/database-layout';
+import { DatabaseApi } from '@torc/node/admin/database-api';
+import { GrowthApi } from '@torc/node/admin/growth-api';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { checkPipeline, type Exchange, isUnknown, type ModelCommand } from '../checkers/pipeline-order.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
@@ -74,6 +77,7 @@ class PipeliningRun {
     await world.start();
     await world.pass(HEAL_MS);
     for (let round = 0; round < ROUNDS; round += 1) await this.#round();
+    await this.#changeLayouts();
     for (const trial of this.#trials) await world.settle(this.#check(trial));
     return { violations, checked: this.#checked };
   }
@@ -102,6 +106,21 @@ class PipeliningRun {
     load.isOver = true;
     await world.settle(Promise.all(clients));
     await world.pass(HEAL_MS);
+  }
+
+  /** The pipelines in database 0 expect only the order of a sharded database, which both layouts keep. */
+  async #changeLayouts(): Promise<void> {
+    const { random, violations, world } = this.#ring;
+    const load = { isOver: false, pauseMs: 100 };
+    const clients = world.members.map((member) => this.#sendPipelines(member, load));
+    for (const layout of ['unsharded', 'sharded'] as const) {
+      const { running, clock } = random.pick(world.members);
+      const databases = new DatabaseApi(running, new GrowthApi(running, clock), clock);
+      await world.settle(databases.changeLayout([0], layout, REPLY_WITHIN_MS));
+      if (layoutOf(world.topology, 0) !== layout) violations.push(`database 0 did not become ${layout}`);
+    }
+    load.isOver = true;
+    await world.settle(Promise.all(clients));
   }
 
   /** Makes the leader of the unsharded database lose its replies to one node, or hand over to that node. */
