@@ -5,6 +5,7 @@
  * 2. It removes a node only if all members are reachable and all partitions are fully replicated.
  * 3. It does not remove a node if that would push the others close to the threshold for growing.
  * 4. A threshold must be exceeded continuously for some time. A gap in the observations restarts that timer.
+ * 5. It adds no node for a load that an unsharded database causes.
  */
 import { type Policy, type Signal, SIGNALS } from './policy.ts';
 
@@ -15,9 +16,19 @@ export interface Observation extends Readonly<Record<Signal, number>> {
   readonly silent: number;
   /** The hottest partition's share of all accesses. */
   readonly hotPartition: number;
-  /** Whether a member is being added, removed or replaced, or replicas are moving for another change. */
+  /** Whether a member is being added, removed or replaced, a layout is changing, or replicas are moving. */
   readonly isChanging: boolean;
   readonly isReplicated: boolean;
+  /** The unsharded databases that have data or accesses. Absent if there are none. */
+  readonly unsharded?: readonly UnshardedLoad[];
+}
+
+export interface UnshardedLoad {
+  readonly db: number;
+  /** The database's share of all accesses. */
+  readonly accesses: number;
+  /** The value that the signal `disk` would have if the members stored nothing else. */
+  readonly disk: number;
 }
 
 export interface Memory {
@@ -39,6 +50,7 @@ export type Reason =
   | 'falling'
   | 'paused'
   | 'hot-partition'
+  | 'unsharded'
   | 'at-max'
   | 'at-min'
   | 'degraded'
@@ -122,12 +134,18 @@ function decisionOf(policy: Policy, memory: Memory, seen: Observation): Decision
   return hold('steady', 'the load is between the thresholds');
 }
 
-function growth({ grow, hotPartition, maxNodes }: Policy, memory: Memory, seen: Observation): Decision {
+function growth(policy: Policy, memory: Memory, seen: Observation): Decision {
+  const { grow, hotPartition, maxNodes } = policy;
   const high = SIGNALS.filter((signal) => memory.highSinceMs[signal] !== undefined);
   const due = high.filter((signal) => memory.lookedMs - (memory.highSinceMs[signal] ?? Infinity) >= grow.forMs);
   const text = (due.length > 0 ? due : high)
     .map((signal) => `${signalText(signal, seen[signal])} is above ${valueText(signal, grow.thresholds[signal] ?? 0)}`)
     .join(', ');
+  const limits = due.map((signal) => limitingDatabase(policy, seen, signal));
+  const [limit] = limits;
+  if (limit !== undefined && !limits.includes(undefined)) {
+    return hold('unsharded', `${text}, but more nodes cannot help the unsharded database ${limit.db}: see torc db`);
+  }
   if (seen.nodes >= maxNodes) return hold('at-max', `${text}, but max-nodes is ${maxNodes}`);
   if (due.length === 0) return hold('rising', `${text}, but for less than ${timeText(grow.forMs)}`);
   if (seen.hotPartition >= hotPartition && !due.includes('disk')) {
@@ -135,6 +153,13 @@ function growth({ grow, hotPartition, maxNodes }: Policy, memory: Memory, seen: 
     return hold('hot-partition', `${text}, but one partition has ${share} % of all accesses: torc hot lists its keys`);
   }
   return paused(memory, grow.pauseMs, text) ?? { action: 'add', reason: 'high', text };
+}
+
+/** Returns the unsharded database that would keep a signal high however many nodes were added. */
+function limitingDatabase(policy: Policy, { unsharded = [] }: Observation, signal: Signal): UnshardedLoad | undefined {
+  return unsharded.find(({ accesses, disk }) =>
+    signal === 'disk' ? disk > (policy.grow.thresholds.disk ?? Infinity) : accesses >= policy.hotPartition,
+  );
 }
 
 function shrinking({ grow, minNodes, shrink }: Policy, memory: Memory, seen: Observation, lowMs: number): Decision {

@@ -1,6 +1,10 @@
 /** Implements the autoscaler's `ScaledRing` interface on a member. */
-import type { Observation } from '@torc/cluster/autoscale/decide';
+import type { Observation, UnshardedLoad } from '@torc/cluster/autoscale/decide';
 import { lostSpread } from '@torc/cluster/autoscale/lost-spread';
+import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
+import { layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
+import type { DatabaseReport, NoReport } from '../databases/database-survey.ts';
+import type { Member } from '../member.ts';
 import type { GrowthApi } from './growth-api.ts';
 import { type LoadSurvey, type MemberLoad, ringHeat } from '../balancing/load-survey.ts';
 import type { RingView } from '../membership/ring-view.ts';
@@ -13,11 +17,13 @@ export class ScaledMember implements ScaledRing {
   readonly #ring: RingView;
   readonly #survey: LoadSurvey;
   readonly #growth: GrowthApi;
+  readonly #member: Member;
 
-  constructor(ring: RingView, survey: LoadSurvey, growth: GrowthApi) {
-    this.#ring = ring;
-    this.#survey = survey;
+  constructor(member: Member, growth: GrowthApi) {
+    this.#ring = member.ring;
+    this.#survey = member.heat.survey;
     this.#growth = growth;
+    this.#member = member;
   }
 
   get self(): string {
@@ -43,16 +49,24 @@ export class ScaledMember implements ScaledRing {
 
   async look(): Promise<Sight> {
     const { epoch: asked, members } = this.#ring.topology;
-    const loads = [...(await this.#survey.all()).values()];
+    const [byActor, reports] = await Promise.all([this.#survey.all(), this.#member.databases.collect()]);
+    const loads = [...byActor.values()];
+    const unsharded = unshardedLoads(this.#member, byActor, reports);
     const { classes, epoch } = this.#ring.topology;
-    const isChanging = this.#growth.list().some(({ endedMs }) => endedMs === null);
+    const isChanging =
+      this.#growth.list().some(({ endedMs }) => endedMs === null) || layoutRequestsOf(this.#ring.topology).length > 0;
     const areWhole = classes.every(({ placements }) =>
       placements.every(({ replicas }) => replicas.every(({ rebuilding }) => !rebuilding)),
     );
     const haveAllAnswered = loads.length === members.length;
     const isReplicated = haveAllAnswered && areWhole && loads.every(({ lagging }) => lagging === 0);
     return {
-      observation: { ...loadObservation(members.length, loads), isChanging, isReplicated },
+      observation: {
+        ...loadObservation(members.length, loads),
+        isChanging,
+        isReplicated,
+        ...(unsharded.length > 0 && { unsharded }),
+      },
       isUnanimous: haveAllAnswered && epoch === asked && loads.every((load) => load.epoch === epoch),
     };
   }
@@ -73,6 +87,37 @@ export class ScaledMember implements ScaledRing {
   }
 }
 
+/** `loads` and `reports` are keyed by numeric node id. */
+function unshardedLoads(
+  { ring: { topology }, router }: Member,
+  loads: ReadonlyMap<number, MemberLoad>,
+  reports: ReadonlyMap<number, DatabaseReport | NoReport>,
+): UnshardedLoad[] {
+  const heat = ringHeat(loads.values());
+  const allHeat = totalHeat([...loads.values()]);
+  const all = unshardedDatabases(topology).map((db): UnshardedLoad => {
+    const disks = [...loads].map(([actor, { dataBytes, freeBytes }]) => {
+      const report = reports.get(actor);
+      const bytes = typeof report === 'object' ? report.stored.find((one) => one.db === db)?.bytes : undefined;
+      return (bytes ?? 0) / Math.max(1, dataBytes + freeBytes);
+    });
+    return {
+      db,
+      accesses: thousandths((heat.get(router.partitionAt(db, 0) ?? -1) ?? 0) / allHeat),
+      disk: thousandths(Math.max(0, ...disks)),
+    };
+  });
+  return all.filter(({ accesses, disk }) => accesses > 0 || disk > 0);
+}
+
+/**
+ * The larger of the summed partition access rates and the nodes' combined command rate. The access rates omit reads
+ * that followers serve. Those reads must count too, because adding nodes also helps with them.
+ */
+function totalHeat(loads: readonly MemberLoad[]): number {
+  return Math.max(1, sum([...ringHeat(loads).values()]), sum(loads.map(({ commandsPerSecond }) => commandsPerSecond)));
+}
+
 /**
  * Summarizes the members' load reports for the autoscaler. `nodes` is the number of members, and `loads` has a report
  * from each one that answered.
@@ -85,10 +130,6 @@ function loadObservation(
   const mean = (valueOf: (load: MemberLoad) => number): number => sum(loads.map(valueOf)) / Math.max(1, loads.length);
   const heat = [...ringHeat(loads).values()];
   const hottest = heat.reduce((max, one) => Math.max(max, one), 0);
-  // Take the total load as the larger of the summed partition access rates (`heat`) and the nodes' combined command
-  // rate. The access rates omit reads that followers serve. Those reads must count too, because adding nodes also helps
-  // with them.
-  const allHeat = Math.max(1, sum(heat), sum(loads.map(({ commandsPerSecond }) => commandsPerSecond)));
   return {
     nodes,
     silent: nodes - loads.length,
@@ -96,7 +137,7 @@ function loadObservation(
     eventLoop: thousandths(mean(({ busyPermille }) => busyPermille / 1000)),
     p99Ms: most(({ p99Us }) => p99Us / 1000),
     commands: Math.round(mean(({ commandsPerSecond }) => commandsPerSecond)),
-    hotPartition: thousandths(hottest / allHeat),
+    hotPartition: thousandths(hottest / totalHeat(loads)),
   };
 }
 

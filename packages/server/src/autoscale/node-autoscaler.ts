@@ -20,7 +20,7 @@ export interface AutoscalerHost {
 
 export function nodeAutoscaler(settings: AutoscaleSettings, { clock, log, ring, seed }: AutoscalerHost): Autoscaler {
   const decided = ({ inputs, action, reason, text, outcome, node, problem }: DecisionRecord, isNews: boolean): void => {
-    const { isChanging, isReplicated, ...figures } = inputs;
+    const { isChanging, isReplicated, unsharded: _, ...figures } = inputs;
     const states = { changing: Number(isChanging), replicated: Number(isReplicated) };
     const fields = { action, reason, why: text, outcome, member: node, problem, ...figures, ...states };
     log.emit('autoscale-decided', fields, !isNews);
