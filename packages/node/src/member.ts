@@ -4,11 +4,12 @@ import type { Random } from '@torc/base/ports/random';
 import { FEATURES, FUNCTIONS, type PeerIdentity, REPORTS, type Transport, USERS } from '@torc/base/ports/transport';
 import { SilenceDetector } from '@torc/cluster/failure/detector';
 import { LAYOUT_CHANGE_FORMAT, type Topology } from '@torc/cluster/topology/topology';
-import { pageBucketOf } from '@torc/storage/key';
+import { isAboutToShard } from '@torc/cluster/topology/layout-changes';
 import type { StartName } from '@torc/wire/peer/messages';
 import { HeatBalancer } from './balancing/heat-balancer.ts';
 import { LeaderAffinity } from './balancing/leader-affinity.ts';
 import { DatabaseSurvey } from './databases/database-survey.ts';
+import { PageRelocation } from './databases/page-relocation.ts';
 import { UseExchange } from './databases/use-exchange.ts';
 import { LayoutDriver } from './databases/layout-driver.ts';
 import { SwitchParticipant } from './databases/switch-participant.ts';
@@ -108,6 +109,7 @@ export interface Member {
   readonly mover: Mover;
   readonly databases: DatabaseSurvey;
   readonly layouts: LayoutDriver;
+  readonly relocation: PageRelocation;
   readonly heat: HeatBalancer;
   readonly reports: PeerReports;
   /** Starts replication and routing. `runner` executes the commands that are routed to this member. */
@@ -159,8 +161,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const exchanges = exchangesOf(shared, membership);
   const [scripts, reports] = [new ScriptBroadcast(shared), new PeerReports(shared)];
   const mover = moverOf(opened, { ...core, gossip }, membership);
-  const databases = new DatabaseSurvey({ ...core, clock, engine: parts.engine, collector: parts.collector, disk });
-  const layouts = layoutDriverOf(parts, core);
+  const layoutParts = layoutPartsOf(opened, core);
   const heat = new HeatBalancer({ ...parts, ...shared, ...core, disk, gossip, affinity });
   const scans = new RingScan({ ...core, clock, node, cursors: new Cursors(ring.topology.clusterId) });
   const relay = new Relay({ ...shared, stamps, broker: parts.broker, life: start.life });
@@ -170,19 +171,19 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   recordStore.announceBusy = (bytes) => peers.busyNotices.announce(bytes);
   serveFetches(peers.handlers, node);
   deleteAsLeader(parts, core);
-  for (const part of [peers, startCheck, mover, layouts]) part.begin();
+  for (const part of [peers, startCheck, mover, layoutParts.layouts]) part.begin();
   const begin = (runner: CommandRunner): void => {
     for (const part of [router, scripts, waitRelay]) part.begin(runner);
     leaders.begin();
   };
   const leave = async (): Promise<void> => {
-    for (const driver of [mover, layouts]) driver.close();
+    for (const driver of [mover, layoutParts.layouts, layoutParts.relocation]) driver.close();
     await leaders.recovery.handOver();
     for (const part of [heat, leaders, startCheck, ...Object.values(exchanges), relay, waitRelay, peers]) part?.close();
     await transport.close();
     leaders.noteStop();
   };
-  const services = { gossip, horizon, ...exchanges, scripts, mover, databases, layouts, heat, scans, reports };
+  const services = { gossip, horizon, ...exchanges, scripts, mover, ...layoutParts, heat, scans, reports };
   return { ...core, ...services, node, heard: files.heard, isRestored: files.restored !== undefined, begin, leave };
 }
 
@@ -193,15 +194,16 @@ function deleteAsLeader(parts: NodeParts, core: Pick<Member, 'ring' | 'peers' | 
   parts.collector.use(leaderCollectorScope(parts.identity.actor, core, expiry));
 }
 
-function layoutDriverOf(
-  { engine, ports: { clock, probe } }: NodeParts,
+function layoutPartsOf(
+  { disk, node, parts }: Opened,
   core: Pick<Member, 'ring' | 'peers' | 'changes' | 'leaders' | 'router'>,
-): LayoutDriver {
-  // A collection that was renamed across slots has its pages in another partition than its key would be.
-  const shardingObstacle = (db: number): string | undefined =>
-    engine.valueCount(pageBucketOf(db)) > 0 ? 'has collections in this database' : undefined;
-  const participant = new SwitchParticipant({ ...core, clock, probe, shardingObstacle });
-  return new LayoutDriver({ ...core, clock, probe, participant });
+): Pick<Member, 'databases' | 'layouts' | 'relocation'> {
+  const shared = { ...core, ...parts.ports, engine: parts.engine };
+  const isPending = (db: number): boolean => isAboutToShard(core.ring.topology, db);
+  const relocation = new PageRelocation({ node, parts, leaders: core.leaders, isPending });
+  const participant = new SwitchParticipant({ ...shared, shardingObstacle: (db) => relocation.advance(db) });
+  const databases = new DatabaseSurvey({ ...shared, collector: parts.collector, disk });
+  return { databases, layouts: new LayoutDriver({ ...shared, participant }), relocation };
 }
 
 function exchangesOf(

@@ -43,6 +43,7 @@ export const PLANTED_BUGS = [
   'switch-trusts-majority',
   'switch-without-freeze',
   'switch-keeps-outdated-disk',
+  'rename-ignores-relocation',
   'collector-trusts-queue',
   'collector-ignores-hold',
   'collector-leaves-expired-head',

@@ -164,15 +164,15 @@ function* copyKey(call: Call, from: Place, to: Place, removes: boolean): Steps {
 }
 
 /**
- * Hands a collection's pages to its new key, if they are certain to stay in that key's partition. On a standalone node
- * this requires one slot, because the node may become a ring.
+ * Hands a collection's pages to its new key, if they are certain to stay in that key's partition. This requires one
+ * slot on a standalone node, which may become a ring, and in a database that is about to be sharded.
  */
 function keepsPages(call: Call, source: Collection, from: Place, to: Place): boolean {
   const { identity } = source.head;
   if (identity === undefined || from.db !== to.db) return false;
   const key = argSpan(call, to.arg);
   const isSameSlot = slotOf(identity.position) === slotOf(positionOf(key.bytes, key.start, key.end));
-  return (isSameSlot || call.ringHost !== undefined) && changeOwner(source, key);
+  return (isSameSlot || call.node.member?.relocation.allowsOtherSlot(to.db) === true) && changeOwner(source, key);
 }
 
 /** Returns the source key (argument 1 in the current database) and the destination (argument `arg` in `db`). */

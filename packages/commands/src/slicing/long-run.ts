@@ -6,6 +6,7 @@
  * request id, so a run that a failover interrupts starts anew, and a script can always be killed.
  */
 import type { Hold, HoldEnd } from '@torc/node/store/hold';
+import { PageBuilder } from '@torc/node/store/page-builder';
 import { sleep } from '@torc/node/time/sleep';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
@@ -19,7 +20,6 @@ import { requireDeliverable } from '../routing/forwarded-reply.ts';
 import { fail, startCommand } from '../run-command.ts';
 import { Session } from '../session.ts';
 import { leadingKeys } from '../table/keys.ts';
-import { PageBuilder } from './page-builder.ts';
 import type { Steps } from './sliced.ts';
 
 /** A slice ends after this time, or after this many commands and yields. */
@@ -95,7 +95,7 @@ export class LongRun implements LongRunContext {
   }
 
   async command(command: Command): Promise<void> {
-    this.#builder = new PageBuilder(this.call, this.hold, this.#isTiny);
+    this.#builder = new PageBuilder(this.call.node, this.call.server.clock, this.hold, this.#isTiny);
     await this.#execute(this.call, command);
     if (command.opensCollections === true && command.writes) requireDeliverable(this.call);
   }

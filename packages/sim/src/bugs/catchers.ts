@@ -32,6 +32,7 @@ import { runLeavingMember } from './leaving-member.ts';
 import { runPatchingRing } from './patching-ring.ts';
 import { runPipeliningRing } from './pipelining-ring.ts';
 import { runPublishingRing } from './publishing-ring.ts';
+import { runRenamingRing } from './renaming-ring.ts';
 import { runReturningFollower } from './returning-follower.ts';
 import { runOutdatedSwitch, runSwitchingRing } from './switching-ring.ts';
 import { runUpgradingRing } from './upgrading-ring.ts';
@@ -361,6 +362,11 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'switch-trusts-majority': switchingRing,
   'switch-without-freeze': switchingRing,
   'switch-keeps-outdated-disk': { name: 'a disk from before a switch: rebuilt', cost: 10, run: runOutdatedSwitch },
+  'rename-ignores-relocation': {
+    name: 'renamed collections are sharded: no page is lost',
+    cost: 10,
+    run: async (seed, planted) => (await runRenamingRing({ seed, planted, members: 3, hasCrashes: false })).violations,
+  },
   'transfer-misses-changes': filledReplica,
   'imported-values-not-counted': filledReplica,
   'leader-names-outlive-copy': {

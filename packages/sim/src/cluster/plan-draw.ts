@@ -117,7 +117,7 @@ export function drawPlan(options: DrawOptions): ClusterPlan {
     shape: whole,
     workload,
     faults,
-    ...(workload.collections ? {} : drawLayoutChanges(random, lastsMs, options)),
+    ...drawLayoutChanges(random, lastsMs, options),
   };
 }
 

@@ -2,15 +2,26 @@
  * Stores the pages of the collections that a long command creates, before it stores their heads. The result can
  * therefore be larger than one entry of the commit log.
  */
-import type { Hold } from '@torc/node/store/hold';
-import { sleep } from '@torc/node/time/sleep';
-import type { Call } from '../call.ts';
+import type { Clock } from '@torc/base/ports/clock';
+import type { Probe } from '@torc/base/ports/probe';
+import type { Engine } from '@torc/storage/engine';
+import { sleep } from '../time/sleep.ts';
+import type { Hold } from './hold.ts';
 
 /** Pages are stored in entries of about this size. */
 const ENTRY_BYTES: number = 512 * 1024;
 
+/** The part of a `TorcNode` that stores pages. */
+export interface BuildingNode {
+  readonly engine: Engine;
+  readonly probe: Probe;
+  readonly agreedBatch: number;
+  writeAside(partition: number | undefined, work: () => void): boolean;
+}
+
 export class PageBuilder {
-  readonly #call: Call;
+  readonly #node: BuildingNode;
+  readonly #clock: Clock;
   readonly #hold: Hold;
   readonly #minBytes: number;
   readonly #setsHeadEarly: boolean;
@@ -18,15 +29,16 @@ export class PageBuilder {
   #storedBatch = 0;
 
   /** The simulator sets `isTiny`, so that faults can fall between many entries. */
-  constructor(call: Call, hold: Hold, isTiny: boolean) {
-    this.#call = call;
+  constructor(node: BuildingNode, clock: Clock, hold: Hold, isTiny: boolean) {
+    this.#node = node;
+    this.#clock = clock;
     this.#hold = hold;
     this.#minBytes = isTiny ? 1 : ENTRY_BYTES;
-    this.#setsHeadEarly = call.node.probe.planted('build-sets-head-early');
+    this.#setsHeadEarly = node.probe.planted('build-sets-head-early');
   }
 
   isEntryFull(): boolean {
-    return this.#call.keyspace.pendingBytes >= ENTRY_BYTES && this.#hold.storableBytes >= ENTRY_BYTES;
+    return this.#hold.keyspace.pendingBytes >= ENTRY_BYTES && this.#hold.storableBytes >= ENTRY_BYTES;
   }
 
   /**
@@ -35,13 +47,13 @@ export class PageBuilder {
    */
   async storePages(): Promise<void> {
     const hold = this.#hold;
-    const { node, server } = this.#call;
+    const node = this.#node;
     if (hold.storableBytes < this.#minBytes) return;
     while (
       hold.isValid &&
       (node.agreedBatch < this.#storedBatch || (node.engine.isMemoryFull && !node.engine.isFull))
     ) {
-      await sleep(server.clock, 1);
+      await sleep(this.#clock, 1);
     }
     if (!hold.isValid) return;
     node.engine.admit(false);
