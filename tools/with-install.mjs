@@ -20,11 +20,7 @@ const cli = join('packages', 'cli', 'src', 'main.ts');
 const commands = {
   start: (args) => {
     process.env.TORC_HINTS ??= '1';
-    const ring = ['--nodes', '3', '--port', '7379', '--unsharded', '1-15'];
-    // A ring on other ports may run beside the usual one, so its nodes pick free HTTP ports.
-    const isMoved = args.some((arg) => /^--port(=|$)/.test(arg));
-    const http = process.env.TORC_HTTP_PORT ? [] : ['--http-port', isMoved ? '0' : '8379'];
-    return onPinnedNode(cli, ['dev', ...ring, ...http, '--data', './data', ...args]);
+    return onPinnedNode(cli, ['dev', '--data', './data', ...args]);
   },
   torc: (args) => onPinnedNode(cli, args),
   test: (args) => onPinnedNode(join('tools', 'check', 'main.ts'), args),

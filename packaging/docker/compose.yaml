@@ -26,7 +26,6 @@ x-node: &node
 x-settings: &settings
   TORC_PEERS: n1=n1:17379,n2=n2:17379,n3=n3:17379
   TORC_BOOTSTRAP: 'true'
-  TORC_UNSHARDED: 1-15
   TORC_BIND: 0.0.0.0
   TORC_ACLFILE: /run/secrets/users.acl
   TORC_TLS_PORT: '7379'

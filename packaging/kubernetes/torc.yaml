@@ -136,7 +136,6 @@ spec:
             - name: TORC_PEERS
               value: torc-0=torc-0.$(DOMAIN):17379,torc-1=torc-1.$(DOMAIN):17379,torc-2=torc-2.$(DOMAIN):17379
             - { name: TORC_BOOTSTRAP, value: 'true' }
-            - { name: TORC_UNSHARDED, value: 1-15 }
             - { name: TORC_JOIN_UNLISTED, value: 'true' }
             # On an IPv6 cluster, use '::' for both addresses, and [::1] in the preStop hook.
             - { name: TORC_BIND, value: 0.0.0.0 }

@@ -1,4 +1,4 @@
-/** Starts a ring of Torc nodes with default settings. All benchmarks that need a ring use it. */
+/** Starts a ring of Torc nodes with sharded databases. All benchmarks that need a ring use it. */
 import { join } from 'node:path';
 import { COLLECTOR_FLAGS } from '@torc/server/process/relaunch';
 import { root } from '../root.ts';
@@ -39,6 +39,8 @@ export async function ringPrograms(
   return names.map((name, i) => ({
     file: process.execPath,
     args: [...runtime, main, 'start', '--bootstrap', '--node', name, '--peers', peers, '--data', join(folder, name)],
+    // Unlike the flag, the variable does not stop a release that lacks the setting.
+    env: { TORC_UNSHARDED: 'none' },
     ready: /^torc joined/m,
     port: ports[i] as number,
   }));

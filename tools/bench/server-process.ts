@@ -10,6 +10,8 @@ import { createServer, type AddressInfo } from 'node:net';
 export interface Program {
   readonly file: string;
   readonly args: readonly string[];
+  /** Additional environment variables. */
+  readonly env?: Readonly<Record<string, string>>;
   /** Matches the output that signals readiness. Its first group, if any, captures the port. */
   readonly ready: RegExp;
   /** Set if the program is given its port instead of choosing one. */
@@ -38,7 +40,8 @@ process.on('exit', () => {
 
 export async function startServer(program: Program): Promise<ServerProcess> {
   const { readyLimitMs = 60_000 } = program;
-  const child = spawn(program.file, program.args, { stdio: ['ignore', 'pipe', 'pipe'] });
+  const env = { ...process.env, ...program.env };
+  const child = spawn(program.file, program.args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
   running.add(child);
   child.on('exit', () => running.delete(child));
   let output = '';

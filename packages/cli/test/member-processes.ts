@@ -20,7 +20,7 @@ export async function memberProcesses(t: TestContext, asked: number, flags: stri
   const port = await freeRow(3);
   const peers = [0, 1, 2].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
   const start = (n: number): Promise<RunningTorc> => {
-    const all = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n} ${flags}`;
+    const all = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n} --sharded 0-15 ${flags}`;
     return place.start(/^torc ready/m, 'start', ...all.trim().split(' '));
   };
   const run = async (line: string, wantedCode: number): Promise<string> => {

@@ -22,6 +22,8 @@ import type { ServeOptions } from './server.ts';
 import { nodeNameOf } from './tls/certificates.ts';
 
 export class RingSide {
+  /** Resolves if this node has enrolled in a ring of its own, and the listed members run an earlier one. */
+  readonly mistaken: Promise<void>;
   readonly host: RingHost;
   readonly changes: MemberChanges;
   readonly clocks: ClockSkewMonitor;
@@ -42,6 +44,7 @@ export class RingSide {
       runtime.peers = members.length - 1;
     });
     this.#peers = peers;
+    this.mistaken = new Promise((resolve) => peers.choice.watch(clock, runtime.ports.disk, resolve));
     this.changes = changes;
     const seed = addressText(peers.own.advertised);
     this.#autoscaler = options.autoscale && nodeAutoscaler(options.autoscale, { clock, log, ring: ring.scaled, seed });

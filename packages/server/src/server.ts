@@ -8,6 +8,7 @@ import { DiskError } from '@torc/base/errors';
 import type { Refused } from '@torc/node/admin/change-results';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import { compose } from '@torc/node/compose';
+import type { FirstLayouts } from '@torc/node/membership/first-layouts';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { Logger } from 'pino';
@@ -112,6 +113,8 @@ export class TorcServer {
   readonly asked: Promise<void>;
   /** Resolves with the node's name when it is removed from the ring. The caller must then call `close`. */
   readonly removed: Promise<string>;
+  /** Resolves when the node must be closed and started again, to join the ring of its listed peers. */
+  readonly needsRestart: Promise<void>;
   readonly #options: ServeOptions;
   readonly #runtime: NodeRuntime;
   readonly #resp: RespServer;
@@ -142,6 +145,7 @@ export class TorcServer {
     this.removed = new Promise((resolve) => {
       this.#onRemoved = resolve;
     });
+    this.needsRestart = ring?.mistaken.then(() => runtime.log.emit('other-ring-found', {})) ?? new Promise(() => {});
     this.#runtime = runtime;
     this.#resp = resp;
     this.#metrics = metrics;
@@ -265,7 +269,7 @@ export class TorcServer {
         const peering = lonePeering(this.#options, this.port, this.#credentials);
         return 'refused' in peering ? peering : (peering.members[0] as ListedMember);
       },
-      becomeRing: (unsharded) => (this.#becoming = this.#becomeRing(unsharded)),
+      becomeRing: (layouts) => (this.#becoming = this.#becomeRing(layouts)),
     });
   }
 
@@ -273,13 +277,13 @@ export class TorcServer {
    * Converts this standalone node into a one-member ring. If the process crashes after the member list is durable, the
    * conversion is completed at the next start.
    */
-  async #becomeRing(unsharded: readonly number[]): Promise<MemberChanges | Refused> {
+  async #becomeRing(layouts: FirstLayouts): Promise<MemberChanges | Refused> {
     const [options, runtime, resp] = [this.#options, this.#runtime, this.#resp];
     if (this.#closing !== undefined) return { refused: 'unavailable', message: 'the node is stopping' };
     const peering = lonePeering(options, this.port, this.#credentials);
     if ('refused' in peering) return peering;
     const documents = { users: resp.info.access.users, functions: resp.info.scripts.libraries };
-    const peers = new PeerSide({ ...peering, unsharded }, peering.address, this.#credentials.peers, runtime.log);
+    const peers = new PeerSide({ ...peering, ...layouts }, peering.address, this.#credentials.peers, runtime.log);
     let isDecided = false;
     try {
       await peers.port.bound;

@@ -13,7 +13,7 @@ function has(code: TorcError['code']): (error: unknown) => boolean {
 }
 
 async function withCluster(options: ClusterOptions, work: (ring: Cluster) => Promise<void>): Promise<void> {
-  const ring = await cluster(options);
+  const ring = await cluster({ sharded: [0], ...options });
   try {
     await work(ring);
   } finally {

@@ -22,9 +22,10 @@ export function addCommand(): Command {
       'Add a standby node to the ring, and move its share of the replicas to it. Adding a node to a standalone node creates a ring.',
     )
     .argument('<address>', ADDRESS, address)
+    .option('--sharded <list>', 'when a standalone node becomes a ring: the databases to shard at once', databases)
     .option(
       '--unsharded <list>',
-      'when a standalone node becomes a ring: the databases that stay unsharded, such as 1-15',
+      'when a standalone node becomes a ring: the databases that stay unsharded; all others are sharded',
       databases,
     );
   const examples: Lesson['examples'] = [
@@ -33,10 +34,14 @@ export function addCommand(): Command {
   ];
   const notes = [
     'Start the new node first: torc start --standby --node n4 --port 7382 --data data/n4. A node that is started with --join instead of --standby adds itself, without showing a plan.',
+    'The fourth node also shards database 0, unless its layout is pinned, or programs have used it in a way that needs one partition. The plan says which applies.',
   ];
   return changing(command, { examples, notes }, ([at]) => {
-    const unsharded = command.getOptionValue('unsharded') as string | undefined;
-    return ['ADD', String(at), ...(unsharded === undefined ? [] : ['UNSHARDED', unsharded])];
+    const pins = ['sharded', 'unsharded'].flatMap((layout) => {
+      const list = command.getOptionValue(layout) as string | undefined;
+      return list === undefined ? [] : [layout.toUpperCase(), list];
+    });
+    return ['ADD', String(at), ...pins];
   });
 }
 

@@ -10,6 +10,7 @@ import { DEFAULT_PORT } from '@torc/server/serve-defaults';
 import { logNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
 import { Command, Option } from 'commander';
 import { DevCluster, type DevFlags } from '../dev/dev-cluster.ts';
+import { DEV_HTTP_PORT } from '../dev/dev-http.ts';
 import { setExitCode } from '../exit.ts';
 import { databases } from '../flags/database-list.ts';
 import { wholeIn } from '../flags/flag-values.ts';
@@ -40,11 +41,16 @@ export function devCommand(main: string): Command {
       DEFAULT_PORT,
     )
     .addOption(
-      new Option('--http-port <port>', 'HTTP port of the first node, or 0 for free ports; by default there is none')
+      new Option(
+        '--http-port <port>',
+        `HTTP port of the first node, or 0 for free ports (default: ${DEV_HTTP_PORT}, or free ports if that is taken or --port is changed)`,
+      )
         .argParser(wholeIn(0, 65_535 - MAX_NODES))
         .env('TORC_HTTP_PORT'),
     )
-    .option('--unsharded <list>', 'databases of a new ring that each stay in one partition, such as 1-15', databases)
+    .option('--no-http', 'serve neither HTTP nor the live page, unless --http-port is set')
+    .option('--sharded <list>', 'databases of a new ring that are sharded from the start, such as 0', databases)
+    .option('--unsharded <list>', 'databases of a new ring that stay unsharded; all others are sharded', databases)
     .option('--data <directory>', 'parent directory for the data directories of the nodes', './data/dev')
     .addOption(
       new Option('--log-level <level>', 'minimum level that the nodes log to standard error')

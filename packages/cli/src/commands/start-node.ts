@@ -82,29 +82,34 @@ async function run(
   inlineMore();
   // A closed standard output must not stop the node.
   process.stdout.on('error', () => {});
-  let server: TorcServer | undefined;
-  try {
-    server = await start(stopped);
-  } catch (error) {
-    process.stderr.write(`torc: ${startProblem(error, directory, port)}\n`);
-    setExitCode(error instanceof UnsafeBindError ? 2 : 1);
-    letGoOfParent();
-    return;
+  for (;;) {
+    let server: TorcServer | undefined;
+    try {
+      server = await start(stopped);
+    } catch (error) {
+      process.stderr.write(`torc: ${startProblem(error, directory, port)}\n`);
+      setExitCode(error instanceof UnsafeBindError ? 2 : 1);
+    }
+    if (server === undefined || !(await runUntilClosed(server, stopped, directory))) return letGoOfParent();
   }
-  if (server === undefined) return letGoOfParent();
-  const end = await Promise.race([stopped, server.asked.then(() => undefined), server.removed, server.failed]);
+}
+
+/** Resolves to whether the server must be started again. */
+async function runUntilClosed(server: TorcServer, stopped: Promise<undefined>, directory: string): Promise<boolean> {
+  const restart = server.needsRestart.then(() => true as const);
+  const end = await Promise.race([stopped, server.asked.then(() => undefined), server.removed, server.failed, restart]);
   if (end instanceof Error) {
     process.stderr.write(`torc: stopped because ${failureText(end)}\n`);
     process.exit(1);
   }
   await server.close();
-  if (end !== undefined) {
+  if (typeof end === 'string') {
     process.stdout.write(`torc removed node=${end}\n`);
     process.stderr.write(
       `torc: ${end} was removed from its ring, and has stopped. You can delete ${directory}: ${REJOIN_ADVICE}\n`,
     );
   }
-  letGoOfParent();
+  return end === true;
 }
 
 function failureText(error: Error): string {

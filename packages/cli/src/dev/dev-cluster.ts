@@ -5,27 +5,25 @@
  * ring rejects writes until its members are connected.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { COLLECTOR_FLAGS } from '@torc/server/process/relaunch';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { liveHolder } from '@torc/server/directory/lock-holder';
-import { expectedMembers, parsePeerList, PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
-import { clusterIdIn, MembershipError, requireNotRemoved } from '@torc/server/join/peering';
+import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
+import { MembershipError, requireNotRemoved } from '@torc/server/join/peering';
 import { DEFAULT_PORT } from '@torc/server/serve-defaults';
 import { setExitCode } from '../exit.ts';
 import { ReadOnlyDisk } from '../read-only-disk.ts';
+import { httpArguments, type HttpFlags } from './dev-http.ts';
+import { layoutArguments, type LayoutFlags } from './dev-layouts.ts';
 
-export interface DevFlags {
+export interface DevFlags extends HttpFlags, LayoutFlags {
   readonly nodes: number;
   readonly shards: number;
-  readonly port: number;
-  readonly httpPort?: number;
   readonly data: string;
   readonly logLevel: string;
-  readonly unsharded?: string;
 }
 
 /** Time allowed for a clean shutdown before the nodes are killed. */
@@ -72,12 +70,14 @@ export class DevCluster {
     }
     const hostOf = (i: number): string => (shards === 1 ? '' : `/host=h${Math.floor(i / shards) + 1}`);
     const peers = names.map((name, i) => `${name}=127.0.0.1:${port + i + PEER_PORT_OFFSET}${hostOf(i)}`).join(',');
-    const founding = ['--peers', peers, ...layoutFlags(this.#flags, names, peers)];
+    const directories = names.map((name) => join(data, name));
+    const founding = ['--peers', peers, ...layoutArguments(this.#flags, directories, peers)];
+    const http = await Promise.all(names.map((_, i) => httpArguments(this.#flags, i)));
     for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, () => this.#stop());
     for (const [i, name] of names.entries()) {
       if (wasRemoved(join(data, name)))
         process.stderr.write(`torc: ${name} was removed from the ring, and is not started\n`);
-      else if (!running.has(name)) this.#start(name, port + i, [...founding, ...httpFlags(this.#flags, i)]);
+      else if (!running.has(name)) this.#start(name, port + i, [...founding, ...(http[i] ?? [])]);
     }
     const late = setTimeout(() => this.#showLate(), MEET_MS);
     await Promise.all(this.#nodes.map(({ ended }) => ended));
@@ -168,22 +168,6 @@ export class DevCluster {
       for (const { child } of this.#nodes) child.kill('SIGKILL');
     }, STOP_MS).unref();
   }
-}
-
-/** The nodes serve HTTP on consecutive ports, or each on a free port if the first is 0. */
-function httpFlags({ httpPort }: DevFlags, index: number): string[] {
-  return httpPort === undefined ? [] : ['--http-port', String(httpPort === 0 ? 0 : httpPort + index)];
-}
-
-/**
- * Returns the flag for unsharded databases, unless the data directories hold a ring that was created without it. With
- * the flag, a node whose directory was deleted would create a second ring instead of rejoining that one.
- */
-function layoutFlags({ data, unsharded }: DevFlags, names: readonly string[], peers: string): string[] {
-  const { clusterId } = expectedMembers(parsePeerList(peers), '', false);
-  const directories = names.map((name) => join(data, name)).filter((directory) => existsSync(directory));
-  const isSharded = directories.some((directory) => clusterIdIn(new ReadOnlyDisk(directory)) === clusterId);
-  return unsharded === undefined || isSharded ? [] : ['--unsharded', unsharded];
 }
 
 /**

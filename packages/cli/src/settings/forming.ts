@@ -1,6 +1,7 @@
 /** Validates the settings with which one node creates a ring and other nodes join it. */
 import type { FormOptions } from '@torc/server/join/form-cluster';
 import { addressText } from '@torc/server/join/node-address';
+import type { LayoutPins } from '@torc/server/join/database-list';
 import type { ListedMember } from '@torc/server/join/peer-list';
 import { SettingsError } from './settings-error.ts';
 
@@ -16,13 +17,12 @@ export interface FormingSettings {
   readonly weight?: number;
 }
 
-interface Beside extends FormingSettings {
+interface Beside extends FormingSettings, LayoutPins {
   readonly node?: string;
   readonly members?: readonly ListedMember[];
   readonly mayFound?: boolean;
   readonly buckets?: unknown;
   readonly partitions?: number;
-  readonly unsharded?: readonly number[];
 }
 
 export type Forming = Pick<FormOptions, 'how' | 'own'>;
@@ -62,7 +62,8 @@ export function formingOf(settings: Beside): Forming | undefined {
   }
   if (!mayFound || expect === undefined)
     return refuse('--expect requires --bootstrap: one node creates the ring, and the others use --join');
-  return { how: { expect, ...(settings.unsharded && { unsharded: settings.unsharded }) }, own };
+  const { sharded, unsharded } = settings;
+  return { how: { expect, ...(sharded && { sharded }), ...(unsharded && { unsharded }) }, own };
 }
 
 function refuse(why: string): never {

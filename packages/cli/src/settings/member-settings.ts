@@ -31,8 +31,13 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
   ),
   list(
     'unsharded',
-    'databases of a new ring that each stay in one partition, so that transactions and scripts can use any of their keys; 1-15 is recommended; with --peers, it must be the same on all nodes',
+    'databases of a new ring that stay unsharded however it grows, such as 0-15 or none; all others are sharded; with --peers, it must be the same on all nodes',
     (databases) => ({ unsharded: asArgument(() => parseDatabaseList(databases)) }),
+  ),
+  list(
+    'sharded',
+    'databases of a new ring that are sharded from the start; by default only database 0 is, once the ring has more than three nodes; with --peers, it must be the same on all nodes',
+    (databases) => ({ sharded: asArgument(() => parseDatabaseList(databases)) }),
   ),
   {
     ...choice(

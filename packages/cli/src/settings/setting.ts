@@ -5,6 +5,7 @@
  */
 import type { LogFormat, LOG_LEVELS } from '@torc/server/log/logger';
 import type { ServeOptions } from '@torc/server/server';
+import type { LayoutPins } from '@torc/server/join/database-list';
 import type { Peering } from '@torc/server/join/peering';
 import type { EngineOptions } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
@@ -16,14 +17,15 @@ import type { FormingSettings } from './forming.ts';
 export type StartOptions = Partial<
   Omit<
     ServeOptions & Peering,
-    'engine' | 'version' | 'logger' | 'logOutput' | 'peering' | 'address' | 'seed' | 'foundsAlone'
+    'engine' | 'version' | 'logger' | 'logOutput' | 'peering' | 'address' | 'seed' | 'foundsAlone' | 'shardsOnGrowth'
   >
 > & {
   readonly engine?: Partial<EngineOptions>;
   readonly logLevel?: (typeof LOG_LEVELS)[number];
   readonly logFormat?: LogFormat;
   readonly policyFile?: string;
-} & FormingSettings;
+} & FormingSettings &
+  LayoutPins;
 
 /**
  * A setting's default: a string as it would be given on the command line, `undefined` for none, or an object that

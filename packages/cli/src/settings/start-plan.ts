@@ -1,5 +1,6 @@
 /** Checks that the settings of `torc start` are consistent, and converts them to server options. */
 import { DamageError } from '@torc/base/errors';
+import { firstLayouts, pinConflict } from '@torc/server/join/database-list';
 import { loneFounderIn } from '@torc/server/join/members-file';
 import { formingHost, ownAddress } from '@torc/server/join/own-address';
 import { PeerListError } from '@torc/server/join/peer-list';
@@ -34,7 +35,8 @@ export interface StartPlan {
 /** Throws a `SettingsError` if the settings conflict. */
 export function planStart(settled: readonly Settled[], options: StartOptions, version: string): StartPlan {
   requireMemory(options);
-  const problems = [...tlsProblems(options), ...modeProblems(options)];
+  const conflict = pinConflict(options);
+  const problems = [...tlsProblems(options), ...modeProblems(options), ...(conflict === undefined ? [] : [conflict])];
   if (problems.length > 0) throw new SettingsError(problems);
   requireAclFile(options);
   const plan = planOf(settled, options, version);
@@ -59,7 +61,7 @@ function planOf(settled: readonly Settled[], options: StartOptions, version: str
       ? { ...one, text: advertised, source: 'ring', where: 'from advertise' }
       : one;
   if (forming !== undefined) return { settled: settled.map(withBind), start: { options: common, forming } };
-  const { node, members, buckets, partitions, unsharded, mayFound = false } = options;
+  const { node, members, buckets, partitions, mayFound = false } = options;
   if (node === undefined && members === undefined && !mayFound) {
     if (buckets !== undefined) throw new SettingsError(['--bucket requires --peers: it only applies to rings']);
     if (partitions !== undefined) throw new SettingsError(['--partitions requires --peers: it only applies to rings']);
@@ -89,7 +91,8 @@ function planOf(settled: readonly Settled[], options: StartOptions, version: str
       `${sourceOf('peer-port')?.where}: --peers sets the peer port to ${own.peerPort}, which conflicts with this setting; remove the setting`,
     ]);
   }
-  const founded = { ...(buckets && { buckets }), ...(partitions && { partitions }), ...(unsharded && { unsharded }) };
+  const layouts = firstLayouts(options, members.length, buckets);
+  const founded = { ...(buckets && { buckets }), ...(partitions && { partitions }), ...layouts };
   const listed = new Map([['port', String(own.respPort)]]);
   if (common.bind === undefined) listed.set('bind', own.host);
   return {

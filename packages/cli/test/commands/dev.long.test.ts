@@ -99,6 +99,8 @@ test('three nodes start, serve as one, stop on SIGTERM, and stop when their pare
   // Write immediately, as a script would: the ring must be usable as soon as that line appears.
   assert.equal(await ask(port, 'SET greeting hello'), '+OK\r\n');
   assert.equal(first.output.match(/^torc ready resp=/gm)?.length, 3, first.output);
+  assert.equal(first.output.match(/^torc http http:/gm)?.length, 3, first.output);
+  assert.equal(await ask(port + 1, 'MSETNX a 1 b 2'), ':1\r\n');
   const last = first.output.match(/^torc .*/gm)?.at(-1);
   assert.equal(last, `torc cluster ready nodes=3 resp=127.0.0.1:${port}-${port + 2}`);
   assert.equal(await ask(port + 2, 'GET greeting'), '$5\r\nhello\r\n');
@@ -148,17 +150,17 @@ async function lookAtIt(port: number): Promise<void> {
     if (well.code !== 0) well = torc('status', '--port', String(port));
     return well.code === 0;
   });
-  assert.match(well.out, /^n1 +up +127\.0\.0\.1:\d+ +dc1\/rack1 +256 .*\nn2 +up .*\nn3 +up .*\n\nall is well\n$/m);
+  assert.match(well.out, /^n1 +up +127\.0\.0\.1:\d+ +dc1\/rack1 +272 .*\nn2 +up .*\nn3 +up .*\n\nall is well\n$/m);
   const { ring } = JSON.parse(torc('ring', '--json', '--port', String(port + 1)).out) as {
     ring: { node: string; members: { seats: number }[]; classes: { seats: number[][] }[] };
   };
   assert.equal(ring.node, 'n2');
   assert.deepEqual(
     ring.members.map(({ seats }) => seats),
-    [256, 256, 256],
+    [272, 272, 272],
   );
   assert.ok(ring.classes[0]?.seats.every((seats) => new Set(seats).size === 3));
-  assert.match(torc('ring', '--port', String(port)).out, /B {2}n2 +active +dc1 +rack1 +n2 +1 +256 +33\.3 %/);
+  assert.match(torc('ring', '--port', String(port)).out, /B {2}n2 +active +dc1 +rack1 +n2 +1 +272 +33\.3 %/);
 
   process.kill(pids()[1] as number, 'SIGKILL');
   await until('n2 is gone', () => torc('ring', '--port', String(port)).out.includes('B  n2    down'));

@@ -21,7 +21,7 @@ test('spares keep the replicas of a node that is away, until it is back', { time
   const port = await freeRow(4);
   const peers = [0, 1, 2, 3].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
   const start = (n: number): Promise<RunningTorc> => {
-    const flags = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n} --spare-after 2s`;
+    const flags = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n} --spare-after 2s --unsharded none`;
     return place.start(/^torc ready/m, 'start', ...flags.split(' '));
   };
   const run = async (line: string, wanted: number): Promise<string> => {

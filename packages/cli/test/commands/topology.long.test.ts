@@ -14,7 +14,7 @@ test('it lists changes, and replaces voters only when most are gone and it is to
   const port = await freeRow(3);
   const peers = [0, 1, 2].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
   const start = (n: number): Promise<RunningTorc> => {
-    const flags = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n}`;
+    const flags = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n} --unsharded none`;
     return place.start(/^torc ready/m, 'start', ...flags.split(' '));
   };
   const run = async (line: string, wanted: number): Promise<string> => {

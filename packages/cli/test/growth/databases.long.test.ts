@@ -103,10 +103,10 @@ test('a standalone node warns about transactions, and keeps them when it becomes
   const n2 = await ring.standby('n2');
   const add = `torc add 127.0.0.1:${n2.port}`;
   assert.match(
-    (await ring.run(`${add} --dry-run`)).text,
-    /database 3 has run commands that would fail[^]* add --unsharded 3\b/,
+    (await ring.run(`${add} --sharded 3 --dry-run`)).text,
+    /database 3 has run commands that would fail[^]* do not shard 3\b/,
   );
-  assert.doesNotMatch((await ring.run(`${add} --unsharded 1-15 --yes`)).text, /would fail/);
+  assert.doesNotMatch((await ring.run(`${add} --yes`)).text, /would fail/);
   await n2.process.ready();
   assert.equal((await databasesOf(ring))[3]?.use?.verdict, 'fails');
   assert.deepEqual(await incrementBoth(n2.port, 3), [2, 2]);

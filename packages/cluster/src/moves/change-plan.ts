@@ -57,6 +57,8 @@ export interface ChangePlan {
   /** The placement constraints that cannot be met after the change. */
   readonly violations: readonly string[];
   readonly warnings: readonly string[];
+  /** The databases that the change shards first. */
+  readonly shards?: readonly number[];
   /** Whether the leaving member is unreachable, in which case the change does not wait for it. */
   readonly isDead: boolean;
   /** Whether all members are reachable now, and every partition has its target number of complete replicas. */

@@ -10,6 +10,7 @@ import {
   unshardedDatabases,
 } from '@torc/cluster/topology/database-layout';
 import { layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { GROWING_DATABASE, shardsOnGrowth, withPinnedLayout } from '@torc/cluster/topology/shard-on-growth';
 import { classOf, type Bucket } from '@torc/cluster/topology/topology';
 import type { DatabaseReport } from '../databases/database-survey.ts';
 import { storedDatabase } from '../databases/stored-databases.ts';
@@ -103,6 +104,7 @@ export class DatabaseApi {
         if (layoutRequestsOf(topology).every((one) => isInPlace(topology, one)))
           await this.#ends(databases, IN_PLACE_MS);
       }
+      await this.#pin(databases);
       return this.list();
     }).finally(() => {
       this.#isChanging = false;
@@ -159,6 +161,12 @@ export class DatabaseApi {
       if (error instanceof NotEmpty) return false;
       throw error;
     }
+  }
+
+  /** An operator's choice for database 0 replaces the rule that shards it when the ring grows. */
+  async #pin(databases: readonly number[]): Promise<void> {
+    const applies = databases.includes(GROWING_DATABASE) && shardsOnGrowth(this.#member.ring.topology);
+    if (applies) await this.#edit(withPinnedLayout);
   }
 
   async #request(databases: readonly number[], layout: Layout): Promise<void> {

@@ -4,13 +4,15 @@
  * preferred proposer) carries it out. Rejections are returned, not thrown.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { planChange, replicaBytesOf, type Stock } from '@torc/cluster/moves/change-plan';
+import { replicaBytesOf, type Stock } from '@torc/cluster/moves/change-plan';
 import { withHomePlan } from '@torc/cluster/moves/home';
+import { withLayoutRequests } from '@torc/cluster/moves/layout-steps';
 import { openChanges } from '@torc/cluster/moves/open-changes';
 import { type Asker, cancelChange, ChangeRefusal, pauseChange, startChange } from '@torc/cluster/moves/requests';
-import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
+import { layoutOf, unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { edited } from '@torc/cluster/topology/edits';
 import { labelOf, withLabel } from '@torc/cluster/topology/labels';
+import { GROWING_DATABASE, shardsOnGrowth } from '@torc/cluster/topology/shard-on-growth';
 import { canGrow, memberNamed, type Topology, GROWTH_FORMAT, isAgreed } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
 import type { TopologyChange } from '../membership/topology-changes.ts';
@@ -28,6 +30,7 @@ import {
   type Refused,
   refusing,
 } from './change-results.ts';
+import { decideSharding, planAfter } from './sharding-on-growth.ts';
 
 /**
  * How long a topology proposal is retried, and (`AGAIN_MS`) the pause between attempts. Retries are needed because a
@@ -35,6 +38,12 @@ import {
  */
 const WITHIN_MS = 5000;
 const AGAIN_MS = 100;
+
+/**
+ * How long an addition waits for database 0 to be sharded in place. After that both changes proceed together, which
+ * copies more.
+ */
+const SHARDING_MS = 3000;
 
 const NO_MAJORITY =
   'timed out waiting for a majority of the voters; the change may still take effect: check torc status and torc moves, then try again';
@@ -76,7 +85,7 @@ export class GrowthApi {
   plan(request: ChangeRequest, options: ChangeOptions = {}): Promise<ChangePlan | Refused> {
     return refusing(async () => {
       const stocks = await this.#prepare(request, options);
-      return planChange(this.#member.ring.topology, request, stocks);
+      return planAfter(await decideSharding(this.#member, request), this.#member.ring.topology, request, stocks);
     });
   }
 
@@ -88,11 +97,13 @@ export class GrowthApi {
     return refusing(async () => {
       const { ring } = this.#member;
       const stocks = await this.#prepare(request, options);
+      const sharding = await decideSharding(this.#member, request);
+      planAfter(sharding, ring.topology, request, stocks);
+      if (sharding.shards) await this.#shardFirst();
       const asker = askerOf(ring, this.#clock, stocks);
       const replicaBytes = replicaBytesOf(ring.topology, stocks);
       const node = request.kind === 'add' ? request.node.id : request.kind === 'rebalance' ? '' : request.node;
       const asked = new AskedChange(ring.topology, asker, { kind: request.kind, node });
-      planChange(ring.topology, request, stocks);
       await this.#agree(asked.once((now) => startChange(withAddresses(now, options), request, asker, replicaBytes)));
       return this.#statusOf(asked.idIn(ring.topology) ?? 0);
     });
@@ -190,6 +201,14 @@ export class GrowthApi {
       await this.#agree((now) => change(withHomePlan(now)));
       return undefined;
     });
+  }
+
+  async #shardFirst(): Promise<void> {
+    const requests = [{ db: GROWING_DATABASE, layout: 'sharded' }] as const;
+    await this.#agree((now) => (shardsOnGrowth(now) ? withLayoutRequests(now, requests) : undefined));
+    const deadlineMs = this.#clock.monotonicMs() + SHARDING_MS;
+    const isSharded = (): boolean => layoutOf(this.#member.ring.topology, GROWING_DATABASE) === 'sharded';
+    while (!isSharded() && (await this.#waitsUntil(deadlineMs)));
   }
 
   #edit(id: number, change: (now: Topology, asker: Asker) => Topology | undefined): Promise<ChangeStatus | Refused> {

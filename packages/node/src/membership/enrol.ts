@@ -15,6 +15,7 @@ import { canGrow, memberOf, TopologyError, type Topology } from '@torc/cluster/t
 import { logNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
 import type { Bucket } from '../bucket.ts';
 import { STARTS_FILE } from './cluster-files.ts';
+import type { FirstLayouts } from './first-layouts.ts';
 import { firstTopology } from './first-topology.ts';
 import { IDENTITY_FILE, readIdentity, writeIdentity, type DirectoryIdentity } from './identity-file.ts';
 import { readSmallFile, replaceSmallFile } from './small-file.ts';
@@ -32,7 +33,8 @@ export class MembershipError extends Error {
 export const REJOIN_ADVICE =
   'its data is no longer needed. To add it again, start it on an empty directory with --join HOST:PORT of a member, instead of --bootstrap, --expect and --peers';
 
-export interface Expected {
+/** The layouts apply only if a new cluster is formed. Without them, all databases are sharded. */
+export interface Expected extends Partial<FirstLayouts> {
   /** The name of the starting node. */
   readonly node: string;
   /** All members, this one included. */
@@ -51,8 +53,6 @@ export interface Expected {
   /** The databases to create if a new cluster is formed. Default: `DEFAULT_BUCKETS`. */
   readonly buckets?: readonly Bucket[];
   readonly partitionBits?: number;
-  /** The databases that are unsharded if a new cluster is formed. */
-  readonly unsharded?: readonly number[];
 }
 
 export interface Enrolled {

@@ -16,6 +16,7 @@ import {
   type NewMember,
 } from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
+import { SHARD_ON_GROWTH } from '@torc/cluster/topology/shard-on-growth';
 import { DEFAULT_CLASS, type Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_BUCKETS, type Bucket } from '../bucket.ts';
 
@@ -31,7 +32,7 @@ export const FIRST_PARTITIONS: number = 2 ** PARTITION_BITS;
  * topology changes.
  */
 const FORMAT_NUMBER = 1;
-const COPIES = 3;
+export const FIRST_COPIES = 3;
 
 export interface FirstOptions {
   readonly buckets?: readonly Bucket[];
@@ -39,6 +40,8 @@ export interface FirstOptions {
   readonly partitionBits?: number;
   /** The numbers of the unsharded databases. If there are any, earlier releases cannot read the topology. */
   readonly unsharded?: readonly number[];
+  /** Whether database 0, which must be among `unsharded`, is sharded when the ring grows. */
+  readonly shardsOnGrowth?: boolean;
   /** Whether all members are known to run this release, so that the ring can store collections from the start. */
   readonly isOneRelease?: boolean;
 }
@@ -54,6 +57,7 @@ export function firstTopology(
     buckets = DEFAULT_BUCKETS,
     partitionBits = PARTITION_BITS,
     unsharded = [],
+    shardsOnGrowth = false,
     isOneRelease = false,
   }: FirstOptions = {},
 ): Topology {
@@ -65,7 +69,7 @@ export function firstTopology(
     formatNumber: FORMAT_NUMBER,
     partitionBits,
     member: first as NewMember,
-    classes: [{ name: DEFAULT_CLASS, copies: COPIES, copiesByDc: [] }],
+    classes: [{ name: DEFAULT_CLASS, copies: FIRST_COPIES, copiesByDc: [] }],
     buckets: buckets.map((bucket) => ({ ...bucket, placementClass: DEFAULT_CLASS })),
   });
   for (const member of others) {
@@ -78,5 +82,6 @@ export function firstTopology(
   if (isOneRelease || others.length === 0 || unsharded.length > 0) topology = { ...topology, allowsCollections: true };
   if (unsharded.length === 0) return topology;
   const addressed = topology.members.map((member) => ({ ...member, ...members.find(({ id }) => id === member.id) }));
-  return withLayout({ ...withUnshardedClass(topology), members: addressed }, unsharded, 'unsharded');
+  const labelled = shardsOnGrowth && { labels: [SHARD_ON_GROWTH] };
+  return withLayout({ ...withUnshardedClass(topology), members: addressed, ...labelled }, unsharded, 'unsharded');
 }

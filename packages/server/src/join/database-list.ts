@@ -2,6 +2,8 @@
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { PeerListError } from './peer-list.ts';
 
+export { firstLayouts, type LayoutPins, pinConflict } from '@torc/node/membership/first-layouts';
+
 const RANGE = /^\s*(\d{1,2})\s*(?:-\s*(\d{1,2})\s*)?$/;
 
 /** Returns the numbers in ascending order, without duplicates. `none` is the empty list. Throws a `PeerListError`. */

@@ -13,6 +13,7 @@ import { CodecError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import type { PeerIdentity } from '@torc/base/ports/transport';
 import { MembershipError, requireUnused, enrolAdmitted, requireNotRemoved } from '@torc/node/membership/enrol';
+import { firstLayouts, type LayoutPins } from '@torc/node/membership/first-layouts';
 import { encodeTopology, firstTopology } from '@torc/node/membership/first-topology';
 import { readIdentity } from '@torc/node/membership/identity-file';
 import { readTopology, storedTopology } from '@torc/node/membership/topology-file';
@@ -37,14 +38,14 @@ import { readMembers, type StoredMembers, writeMembers } from './members-file.ts
 import { parseAddress } from './node-address.ts';
 import { type AddressOptions, formingHost, ownAddress, type OwnAddress } from './own-address.ts';
 import { type OwnAttributes, ownEntry, usualPeerPort } from './own-entry.ts';
-import { memberText, type ListedMember, randomClusterId, type RingSettings } from './peer-list.ts';
+import { memberText, type ListedMember, randomClusterId } from './peer-list.ts';
 import type { Peering } from './peering.ts';
 import { candidateLine, parseQuestion } from './questions.ts';
 import { hasAddresses, joiningNode, rosterOf } from './roster.ts';
 
 const SILENCE_MS = 3000;
 
-interface Bootstrap extends Pick<RingSettings, 'unsharded'> {
+interface Bootstrap extends LayoutPins {
   readonly expect: number;
 }
 
@@ -53,6 +54,8 @@ interface JoinVia {
   /** Fallback addresses, tried when `join` does not respond. */
   readonly others?: readonly string[];
 }
+
+type How = Bootstrap | JoinVia | { readonly standby: true };
 
 export interface FormOptions extends AddressOptions, ProtectionOptions {
   readonly dataDirectory: string;
@@ -66,7 +69,7 @@ export interface FormOptions extends AddressOptions, ProtectionOptions {
    */
   readonly own: OwnAttributes;
   /** Bootstrap a ring of `expect` nodes, join through the node at `host:port`, or wait in standby to be added. */
-  readonly how: Bootstrap | JoinVia | { readonly standby: true };
+  readonly how: How;
   readonly log: NodeLog;
   /**
    * Called when this node has begun to accept requests from other nodes. `own` is this node's entry for the member
@@ -100,17 +103,19 @@ export async function formCluster(options: FormOptions, stopped: Promise<unknown
   const rest = { mayFound: true, ...('join' in how && { seed: parseAddress(how.join) }) };
   try {
     const known = knownMembers(disk);
-    if (known !== undefined) return { ...peeringOf(known, addressAsBefore(known, options)), ...rest };
+    if (known !== undefined) return { ...peeringOf(known, addressAsBefore(known, options), how), ...rest };
     requireUnused(disk);
     const formed = await waitForAll(options, disk, stopped);
-    return formed && { ...peeringOf(await keepJoined(disk, formed.node, formed.joined), formed.address), ...rest };
+    return formed && { ...peeringOf(await keepJoined(disk, formed.node, formed.joined), formed.address, how), ...rest };
   } finally {
     lock.release();
   }
 }
 
-function peeringOf({ node, members }: KnownMembers, address: OwnAddress): Omit<Peering, 'mayFound'> {
-  return { node, members, address, foundsAlone: members.length === 1 };
+/** Several founders share a mere member list only if all databases are sharded (`newRing`). */
+function peeringOf({ node, members }: KnownMembers, address: OwnAddress, how: How): Omit<Peering, 'mayFound'> {
+  const foundsAlone = members.length === 1;
+  return { node, members, address, foundsAlone, ...(foundsAlone && firstLayouts('expect' in how ? how : {}, 1)) };
 }
 
 /**
@@ -169,11 +174,11 @@ async function waitForAll(options: FormOptions, disk: Disk, stopped: Promise<unk
 
 /** Resolves when all expected nodes have arrived. There is no timeout. */
 function found(own: ListedMember, how: Bootstrap, { server, peerPort }: Ports, log: NodeLog): Promise<Joined> {
-  const { expect, unsharded = [] } = how;
+  const { expect } = how;
   const founding = new Founding(own, expect);
   return new Promise((resolve, reject) => {
     const look = (): void => {
-      if (founding.list !== undefined) resolve(newRing(founding.list, unsharded));
+      if (founding.list !== undefined) resolve(newRing(founding.list, how));
     };
     server.node = {
       answer: (asker) => {
@@ -201,12 +206,13 @@ function found(own: ListedMember, how: Bootstrap, { server, peerPort }: Ports, l
 
 /**
  * Describes a new ring as its founder stores it, and later sends it to the other members. The member list suffices if
- * all databases are sharded. Otherwise the founder computes the first topology, with the addresses of all members.
+ * there are no others, or if all databases are sharded. Otherwise the founder computes the first topology, with the
+ * addresses of all members.
  */
-function newRing(members: readonly ListedMember[], unsharded: readonly number[]): Joined {
-  if (unsharded.length === 0) return { state: 'formed', members };
-  const topology = firstTopology(randomClusterId(), members.map(joiningNode), { unsharded });
-  return admitted(encodeTopology(topology));
+function newRing(members: readonly ListedMember[], pins: LayoutPins): Joined {
+  const layouts = firstLayouts(pins, members.length);
+  if (members.length === 1 || layouts.unsharded.length === 0) return { state: 'formed', members };
+  return admitted(encodeTopology(firstTopology(randomClusterId(), members.map(joiningNode), layouts)));
 }
 
 interface Ports {

@@ -5,6 +5,7 @@
 import { planFirstAddition } from '@torc/node/admin/first-addition';
 import type { ChangeStatus, Refused } from '@torc/node/admin/change-results';
 import { useWarnings } from '@torc/node/databases/use-text';
+import { type FirstLayouts, firstLayouts, type LayoutPins } from '@torc/node/membership/first-layouts';
 import { FIRST_PARTITIONS, UNSHARDED_PARTITIONS } from '@torc/node/membership/first-topology';
 import type { TorcNode } from '@torc/node/node';
 import { PeerDialer } from '../peer-auth/peer-dialer.ts';
@@ -35,7 +36,7 @@ export interface LoneChangesParts {
    */
   readonly asMember: () => ListedMember | Refused;
   /** Converts the node into a one-member ring, and returns the handler for that ring's membership changes. */
-  readonly becomeRing: (unsharded: readonly number[]) => Promise<MemberChanges | Refused>;
+  readonly becomeRing: (layouts: FirstLayouts) => Promise<MemberChanges | Refused>;
 }
 
 /**
@@ -56,7 +57,7 @@ export class LoneChanges implements MemberChanges {
     const checked = order.kind === 'add' ? await this.#check(order.at) : ALONE;
     if ('refused' in checked) return checked;
     const { name, member, freeBytes, bytes } = checked;
-    const unsharded = (order.kind === 'add' && order.unsharded) || [];
+    const { unsharded } = this.#layouts(order.kind === 'add' ? order.pins : undefined);
     const warnings = conversionWarnings(this.#parts.node, unsharded);
     const replicas = FIRST_PARTITIONS + (unsharded.length === 0 ? 0 : UNSHARDED_PARTITIONS);
     const after = { replicasAfter: replicas, bytesAfter: bytes };
@@ -71,7 +72,7 @@ export class LoneChanges implements MemberChanges {
 
   async apply(order: Order): Promise<ChangeStatus | Refused> {
     if (order.kind !== 'add') return ALONE;
-    const ring = await this.#ringFor(order.at, order.unsharded);
+    const ring = await this.#ringFor(order.at, order.pins);
     if ('refused' in ring) return ring;
     for (let attempt = 1; ; attempt += 1) {
       const outcome = await ring.apply({ kind: 'add', at: order.at });
@@ -93,13 +94,17 @@ export class LoneChanges implements MemberChanges {
   }
 
   /** Converts this node into a ring, if a suitable second member is waiting at this address. */
-  async #ringFor(at: MemberAddress, unsharded: readonly number[] = []): Promise<MemberChanges | Refused> {
+  async #ringFor(at: MemberAddress, pins?: LayoutPins): Promise<MemberChanges | Refused> {
     const checked = await this.#check(at);
     if ('refused' in checked) return checked;
-    this.#becoming ??= this.#parts.becomeRing(unsharded);
+    this.#becoming ??= this.#parts.becomeRing(this.#layouts(pins));
     const ring = await this.#becoming;
     if ('refused' in ring) this.#becoming = undefined;
     return ring;
+  }
+
+  #layouts(pins: LayoutPins = {}): FirstLayouts {
+    return firstLayouts(pins, 1, this.#parts.node.buckets);
   }
 
   async #check(at: MemberAddress): Promise<(Candidate & { readonly name: string; readonly bytes: number }) | Refused> {
@@ -137,11 +142,14 @@ export class LoneChanges implements MemberChanges {
 function conversionWarnings(node: TorcNode, unsharded: readonly number[]): string[] {
   const sharded = node.buckets.map(({ db }) => db).filter((db) => !unsharded.includes(db));
   const affected = sharded.filter((db) => node.uses.of(db).fails !== null);
-  const cure = `--unsharded ${databaseListText([...unsharded, ...affected].sort((a, b) => a - b))}`;
+  const layouts =
+    sharded.length === 0
+      ? 'Every database stays unsharded, so a transaction or script may use any keys of one database'
+      : `Unsharded databases: ${databaseListText(unsharded)}. Sharded databases: ${databaseListText(sharded)}; in these, commands that change several keys atomically need those keys in one slot, or fail with CROSSSLOT`;
   return [
-    `the node permanently becomes a ring member. Unsharded databases: ${databaseListText(unsharded)}. Sharded databases: ${databaseListText(sharded)}; in these, commands that change several keys atomically need those keys in one slot, or fail with CROSSSLOT`,
+    `the node permanently becomes a ring member. ${layouts}`,
     ...useWarnings(new Map(sharded.map((db) => [db, node.uses.of(db)])), node.wallMs()),
-    ...(affected.length === 0 ? [] : [`to keep these commands working, add ${cure}`]),
+    ...(affected.length === 0 ? [] : [`to keep these commands working, do not shard ${databaseListText(affected)}`]),
     'a ring of two members needs both for a majority: add a third to tolerate a failure',
   ];
 }

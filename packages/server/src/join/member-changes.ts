@@ -7,12 +7,13 @@ import type { ChangePlan, ChangeRequest, ChangeStatus, Refused } from '@torc/nod
 import { AskError } from '../net/ask-server.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { askCandidate } from './ask-candidate.ts';
+import type { LayoutPins } from './database-list.ts';
 import type { MemberAddress } from './peer-list.ts';
 import type { Candidate, Release } from './questions.ts';
 
 export type Order =
-  /** `unsharded` is allowed only when the addition converts a standalone node into a ring. */
-  | { readonly kind: 'add'; readonly at: MemberAddress; readonly unsharded?: readonly number[] }
+  /** `pins` are allowed only when the addition converts a standalone node into a ring. */
+  | { readonly kind: 'add'; readonly at: MemberAddress; readonly pins?: LayoutPins }
   | { readonly kind: 'replace'; readonly node: string; readonly at: MemberAddress }
   | Exclude<ChangeRequest, { readonly kind: 'add' | 'replace' }>;
 

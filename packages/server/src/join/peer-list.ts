@@ -6,6 +6,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
 import type { Expected } from '@torc/node/membership/enrol';
+import type { FirstLayouts } from '@torc/node/membership/first-layouts';
 import { endpointText, hostOf, isWildcard } from '../net/endpoint.ts';
 
 export { FIRST_PARTITIONS } from '@torc/node/membership/first-topology';
@@ -54,14 +55,15 @@ export function checkedList(list: readonly ListedMember[]): readonly ListedMembe
   return members;
 }
 
-/** The settings with which a new ring is created. They have no effect on an existing ring. */
-export interface RingSettings {
+/**
+ * The settings with which a new ring is created. They have no effect on an existing ring. Without layouts, all
+ * databases are sharded.
+ */
+export interface RingSettings extends Partial<FirstLayouts> {
   /** The names and conflict rules of the databases. Default: `DEFAULT_BUCKETS`. */
   readonly buckets?: readonly Bucket[];
   /** The partition count, if lower than the default. Must be a power of two. */
   readonly partitions?: number;
-  /** The numbers of the unsharded databases, in ascending order. */
-  readonly unsharded?: readonly number[];
 }
 
 /**
@@ -75,17 +77,19 @@ export function expectedMembers(
   list: readonly ListedMember[],
   node: string,
   mayFound: boolean,
-  { buckets = DEFAULT_BUCKETS, partitions, unsharded = [] }: RingSettings = {},
+  { buckets = DEFAULT_BUCKETS, partitions, unsharded = [], shardsOnGrowth = false }: RingSettings = {},
 ): Expected {
   const others = [
     bucketText(buckets),
     partitions === undefined ? '' : `partitions=${partitions}`,
     unsharded.length === 0 ? '' : `unsharded=${unsharded.join()}`,
+    shardsOnGrowth ? 'shard-on-growth' : '',
   ];
   const text = [...list.map(memberText), ...others.filter((other) => other !== '')].join('\n');
   return {
     buckets,
     unsharded,
+    shardsOnGrowth,
     ...(partitions !== undefined && { partitionBits: Math.log2(partitions) }),
     node,
     mayFound,

@@ -13,12 +13,10 @@ import { logRefusals } from '../log/peer-refusals.ts';
 import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { PeerDialer, type PeerPlace } from '../peer-auth/peer-dialer.ts';
 import { PeerPort, tcpTransport } from '../ports/transport-tcp.ts';
-import { callMember } from './ask-member.ts';
 import { joinReply } from './join-answer.ts';
 import { addressText } from './node-address.ts';
 import { type AddressOptions, ownAddress, type OwnAddress } from './own-address.ts';
 import {
-  expectedMembers,
   type ListedMember,
   type MemberAddress,
   PeerListError,
@@ -27,6 +25,7 @@ import {
 } from './peer-list.ts';
 import { parseQuestion } from './questions.ts';
 import { RingChanges } from './ring-changes.ts';
+import { RingChoice } from './ring-choice.ts';
 import { RollCall } from './roll-call.ts';
 
 export { MembershipError, REJOIN_ADVICE, requireNotRemoved };
@@ -79,6 +78,7 @@ export class PeerSide {
   readonly port: PeerPort;
   readonly node: string;
   readonly own: OwnAddress;
+  readonly choice: RingChoice;
   readonly #peering: Peering;
   readonly #dialer: PeerDialer;
   readonly #log: NodeLog;
@@ -93,6 +93,7 @@ export class PeerSide {
     this.node = node;
     this.own = own;
     this.#dialer = new PeerDialer(node, credentials);
+    this.choice = new RingChoice(peering, this.#dialer);
     this.#log = log;
     this.#refused = logRefusals(log, () => performance.now());
     this.port = new PeerPort({ host: own.bind, port: own.peerPort }, { node, credentials, refused: this.#unproved });
@@ -103,15 +104,12 @@ export class PeerSide {
    * Rejects if the directory belongs to another node, or if this member is already running elsewhere.
    */
   async enrol({ clock, disk }: NodePorts): Promise<Membership> {
-    const { members: founders, node, mayFound, foundsAlone, seed } = this.#peering;
+    const { members: founders, node, foundsAlone, seed } = this.#peering;
     // The cluster id is normally a hash of the member list, so that all founding members compute the same id. A node
     // that founds a ring alone uses a random id instead. With the hash, a different ring founded later at the same
     // address would get the same id.
     const alone = foundsAlone === true && { keepsData: true, clusterId: randomClusterId() };
-    const { identity, topology } = await enrol(disk, {
-      ...expectedMembers(founders, node, mayFound, await this.#ringSettings(disk)),
-      ...alone,
-    });
+    const { identity, topology } = await enrol(disk, { ...(await this.choice.choose(disk)), ...alone });
     const [port, dialer, log] = [this.port, this.#dialer, this.#log];
     const newest = (): Topology => this.#serving?.member.ring.topology ?? topology;
     const roll = new RollCall({ node, topology: newest, founders, seed, dialer, clock, disk, log });
@@ -125,22 +123,6 @@ export class PeerSide {
     };
     const parts = { clock, address: node, port, book, dialer, refused: this.#refused, unproved: this.#unproved };
     return { ...identity, topology, transport: (own) => tcpTransport({ ...parts, identity: own }) };
-  }
-
-  /**
-   * Returns the settings from which this node computes the ring's first topology if its directory is new. It ignores
-   * `unsharded` if the other listed members already run a ring that was created without that setting. A member that has
-   * lost its disk can then rejoin, although the setting was added to its configuration later.
-   */
-  async #ringSettings(disk: Disk): Promise<RingSettings> {
-    const { members, node, unsharded = [] } = this.#peering;
-    if (unsharded.length === 0 || readIdentity(disk) !== undefined) return this.#peering;
-    const sharded = { ...this.#peering, unsharded: [] };
-    const { clusterId } = expectedMembers(members, node, false, sharded);
-    const query = { question: { kind: 'roll-call', clusterId }, signal: AbortSignal.timeout(WAIT_MS) } as const;
-    const others = members.filter((member) => member.node !== node);
-    const replies = await Promise.all(others.map((address) => callMember(this.#dialer, { ...query, address })));
-    return replies.some((reply) => reply?.clusterId === clusterId) ? sharded : this.#peering;
   }
 
   /** Starts tracking membership changes in the node's topology, and starts handling join requests. */
@@ -174,6 +156,7 @@ export class PeerSide {
    * port stays open until the node's transport closes it.
    */
   async closeCalls(): Promise<void> {
+    this.choice.close();
     await this.#roll?.close();
   }
 

@@ -45,7 +45,8 @@ interface Asked {
 
 const ALREADY_RING: Refused = {
   refused: 'invalid',
-  message: '--unsharded applies only when a standalone node becomes a ring: use torc db unshard instead',
+  message:
+    '--sharded and --unsharded apply only when a standalone node becomes a ring: use torc db shard or torc db unshard instead',
 };
 
 export class RingChanges implements MemberChanges {
@@ -117,7 +118,7 @@ export class RingChanges implements MemberChanges {
 
   async #asked(order: Order): Promise<Asked | Refused> {
     if (!('at' in order)) return { request: order, options: { addresses: this.#addresses() } };
-    if (order.kind === 'add' && order.unsharded !== undefined) return ALREADY_RING;
+    if (order.kind === 'add' && order.pins !== undefined) return ALREADY_RING;
     const candidate = this.#clash(order.at) ?? (await candidateAt(this.#parts.dialer, order.at));
     if ('refused' in candidate) return candidate;
     const { member, freeBytes } = candidate;

@@ -157,6 +157,11 @@ export const EVENTS = {
     text: 'waiting for the ring to be created, or to add this node',
     fields: { told: 'reply of the contacted node, or the connection error' },
   },
+  'other-ring-found': {
+    level: 'info',
+    text: 'the listed peers run a ring that was created with other layouts: restarting to join it',
+    fields: {},
+  },
   'ring-founded': {
     level: 'info',
     text: 'converted this standalone node into a one-member ring so that a second node can be added',

@@ -15,7 +15,19 @@ import { joined, level } from '@torc/testkit/processes/torc-ring';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 function founds(port: number, expect: number): string[] {
-  return ['--port', String(port), '--bootstrap', '--expect', String(expect), '--node', 'n1', '--dc', 'east'];
+  return [
+    '--port',
+    String(port),
+    '--bootstrap',
+    '--expect',
+    String(expect),
+    '--node',
+    'n1',
+    '--dc',
+    'east',
+    '--unsharded',
+    'none',
+  ];
 }
 
 function joins(port: number, asked: number, ...flags: readonly string[]): string[] {

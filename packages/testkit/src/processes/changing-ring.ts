@@ -5,6 +5,7 @@ import type { ChangeStatus } from '@torc/server/status';
 import { freeRow } from './free-ports.ts';
 import { RawClient } from '../clients/raw-client.ts';
 import { textOf } from '../clients/reply-reader.ts';
+import { shardedUnlessChosen } from './layout-flags.ts';
 import { TorcProcess } from './torc-process.ts';
 import { joined, statusOf } from './torc-ring.ts';
 import { until } from '../until.ts';
@@ -46,8 +47,9 @@ export class ChangingRing implements AsyncDisposable {
     const first = await freeRow(count);
     const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
     const list = names.map((name, at) => `${name}=127.0.0.1:${first + at + 10_000}`).join();
+    const all = [...shardedUnlessChosen([...this.#flags, ...flags]), ...flags];
     for (const [at, name] of names.entries()) {
-      await this.#begin(name, first + at, '--bootstrap', '--node', name, '--peers', list, ...flags);
+      await this.#begin(name, first + at, '--bootstrap', '--node', name, '--peers', list, ...all);
     }
     for (const { process } of this.nodes) await process.ready().then(() => joined(process));
   }

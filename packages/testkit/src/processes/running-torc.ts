@@ -10,6 +10,7 @@ import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { awaitOutput } from './await-output.ts';
 import { freeRow } from './free-ports.ts';
+import { shardedUnlessChosen } from './layout-flags.ts';
 
 const main = fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url));
 const LIMIT_MS = 120_000;
@@ -83,7 +84,8 @@ export class Place {
   async ring(...args: readonly string[]): Promise<number> {
     const port = await freeRow(3);
     const data = join(this.folder, 'ring');
-    await this.start(/^torc cluster ready/m, 'dev', '--port', String(port), '--data', data, ...args);
+    const flags = ['--port', String(port), '--data', data, ...shardedUnlessChosen(args), ...args];
+    await this.start(/^torc cluster ready/m, 'dev', ...flags);
     return port;
   }
 

@@ -4,6 +4,7 @@ import { freePorts } from './free-ports.ts';
 import { RawClient } from '../clients/raw-client.ts';
 import { textOf } from '../clients/reply-reader.ts';
 import { THIS_CHECKOUT } from './launch.ts';
+import { shardedUnlessChosen } from './layout-flags.ts';
 import { TorcProcess } from './torc-process.ts';
 import { until } from '../until.ts';
 
@@ -30,7 +31,7 @@ export class TorcRing implements AsyncDisposable {
     attributes: (number: number) => string = () => '',
     ...more: readonly string[]
   ): Promise<TorcRing> {
-    return TorcRing.#found(THIS_CHECKOUT, count, attributes, more);
+    return TorcRing.#found(THIS_CHECKOUT, count, attributes, [...shardedUnlessChosen(more), ...more]);
   }
 
   /** Like `start`, but runs the release in another checkout. */

@@ -2,14 +2,17 @@
  * An in-process cluster for tests: real ring members with the real storage engine, connected by in-memory queues. Data
  * is kept in memory or in a directory. Nodes can be stopped, killed, restarted and partitioned from each other.
  */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { randomUUID } from 'node:crypto';
-import { DiskError } from '@torc/base/errors';
+import { DamageError, DiskError } from '@torc/base/errors';
 import { TorcError } from '@torc/client/api/errors';
 import type { Store } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
 import type { Expected } from '@torc/node/membership/enrol';
+import { firstLayouts, pinConflict } from '@torc/node/membership/first-layouts';
 import { firstTopology } from '@torc/node/membership/first-topology';
+import { readTopology } from '@torc/node/membership/topology-file';
 import { sleep } from '@torc/node/time/sleep';
 import { SystemClock } from '@torc/server/ports/clock-system';
 import { DirectoryLock } from '@torc/server/directory/directory-lock';
@@ -31,9 +34,11 @@ export interface ClusterOptions {
    */
   readonly buckets?: readonly BucketOptions[];
   /**
-   * The numbers of the unsharded databases, in which a script may use any key. By default, all are sharded. A cluster
-   * that is reopened from a directory keeps its layout.
+   * The numbers of the databases to shard. By default these are the databases with siblings, and database 0 if there
+   * are more than three nodes. A cluster that is reopened from a directory keeps its layouts.
    */
+  readonly sharded?: readonly number[];
+  /** The numbers of the unsharded databases, in which a script may use any key. If set, all others are sharded. */
   readonly unsharded?: readonly number[];
   /** Data centre names, assigned to the nodes round-robin. Default: a single data centre. */
   readonly dcs?: readonly string[];
@@ -201,25 +206,43 @@ export function cluster(options: ClusterOptions): Promise<Cluster> {
 }
 
 function expectedOf(
-  { directory, dcs = ['dc1'], unsharded = [] }: ClusterOptions,
+  options: ClusterOptions,
   names: readonly string[],
   buckets: readonly Bucket[],
 ): Omit<Expected, 'node'> {
+  const { directory, dcs = ['dc1'] } = options;
   if (dcs.length === 0) throw new TorcError('invalid', 'the option dcs must list at least one data centre');
-  if (unsharded.some((db) => !buckets.some((bucket) => bucket.db === db)))
-    throw new TorcError('invalid', 'the option unsharded must list database numbers from 0 to 15');
+  for (const option of ['sharded', 'unsharded'] as const) {
+    if (options[option]?.some((db) => !buckets.some((bucket) => bucket.db === db)) === true)
+      throw new TorcError('invalid', `the option ${option} must list database numbers from 0 to 15`);
+  }
+  const conflict = pinConflict(options);
+  if (conflict !== undefined) throw new TorcError('invalid', conflict);
   const members = names.map((id, at) => {
     const dc = dcs[at % dcs.length] as string;
     return { id, host: id, rack: id, dc, weight: 1 };
   });
   // A cluster that stores its data on disk needs a fixed cluster id, so that the same directory can be reopened later.
   const clusterId = directory === undefined ? randomUUID() : 'embedded';
-  return {
-    members,
-    clusterId,
-    first: firstTopology(clusterId, members, { buckets, partitionBits: PARTITION_BITS, unsharded, isOneRelease: true }),
-    mayFound: true,
-  };
+  const layouts = firstLayouts(options, names.length, buckets);
+  const first =
+    (directory === undefined ? undefined : storedTopologyIn(directory, names)) ??
+    firstTopology(clusterId, members, { buckets, partitionBits: PARTITION_BITS, ...layouts, isOneRelease: true });
+  return { members, clusterId, first, mayFound: true };
+}
+
+/** A node whose subdirectory was deleted must rejoin with the cluster's layouts, which the options may not describe. */
+function storedTopologyIn(directory: string, names: readonly string[]): Expected['first'] {
+  for (const folder of names.map((name) => join(directory, name)).filter(existsSync)) {
+    try {
+      const topology = readTopology(new FsDisk(folder));
+      if (topology?.members.length === names.length) return topology;
+    } catch (error) {
+      // The node reports this when it starts.
+      if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
+    }
+  }
+  return undefined;
 }
 
 function diskOf(directory: string | undefined, name: string): ClusterNodeParts['takeDisk'] {

@@ -5,7 +5,8 @@ import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
 import { RING_ONLY } from '@torc/commands/errors';
 import { answerError, type Render } from '@torc/commands/render';
 import type { Refused } from '@torc/node/admin/change-results';
-import { parseDatabaseList } from '../../join/database-list.ts';
+import { LAYOUTS } from '@torc/node/admin/database-api';
+import { type LayoutPins, parseDatabaseList, pinConflict } from '../../join/database-list.ts';
 import type { Order } from '../../join/member-changes.ts';
 import { parseAddress } from '../../join/node-address.ts';
 import { PeerListError } from '../../join/peer-list.ts';
@@ -16,7 +17,7 @@ const MAX_CHARS = 300;
 const MAX_WEIGHT = 65_535;
 
 const ORDER =
-  '<ADD address [UNSHARDED databases] | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE>';
+  '<ADD address [SHARDED databases] [UNSHARDED databases] | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE>';
 
 export const torcChange: AdminContainer = {
   name: 'torc.change',
@@ -92,9 +93,7 @@ function orderOf(call: AdminCall): Order | string {
   const is = (word: string, count: number): boolean => more === count && call.isWord(2, word);
   const text = (arg: number): string => call.text(arg, MAX_CHARS);
   try {
-    if (is('add', 1)) return { kind: 'add', at: parseAddress(text(3)) };
-    if (is('add', 3) && call.isWord(4, 'unsharded'))
-      return { kind: 'add', at: parseAddress(text(3)), unsharded: parseDatabaseList(text(5)) };
+    if (is('add', 1) || is('add', 3) || is('add', 5)) return additionOf(call);
     if (is('replace', 2)) return { kind: 'replace', node: text(3), at: parseAddress(text(4)) };
   } catch (error) {
     if (!(error instanceof PeerListError)) throw error;
@@ -107,4 +106,16 @@ function orderOf(call: AdminCall): Order | string {
   if (!is('weight', 2)) return SYNTAX_ERROR;
   const weight = call.integer(4) ?? -1;
   return weight < 0 || weight > MAX_WEIGHT ? NOT_AN_INTEGER : { kind: 'weight', node: text(3), weight };
+}
+
+function additionOf(call: AdminCall): Order | string {
+  const at = parseAddress(call.text(3, MAX_CHARS));
+  let pins: LayoutPins | undefined;
+  for (let arg = 4; arg < call.args.count; arg += 2) {
+    const layout = LAYOUTS.find((one) => call.isWord(arg, one));
+    if (layout === undefined || pins?.[layout] !== undefined) return SYNTAX_ERROR;
+    pins = { ...pins, [layout]: parseDatabaseList(call.text(arg + 1, MAX_CHARS)) };
+  }
+  const conflict = pinConflict(pins ?? {});
+  return conflict === undefined ? { kind: 'add', at, ...(pins && { pins }) } : `ERR ${conflict}`;
 }

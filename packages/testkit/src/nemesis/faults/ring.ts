@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../processes/free-ports.ts';
+import { shardedUnlessChosen } from '../../processes/layout-flags.ts';
 import { Machine } from './machine.ts';
 import { Network } from './network.ts';
 
@@ -49,7 +50,17 @@ export class NemesisRing {
     if (hasProxies) this.network = await Network.between(peerPorts);
     for (const [index, port] of ports.entries()) {
       const name = `n${index + 1}`;
-      const own = ['--bootstrap', '--node', name, '--peers', peers, '--port', String(port), ...flags];
+      const own = [
+        '--bootstrap',
+        '--node',
+        name,
+        '--peers',
+        peers,
+        '--port',
+        String(port),
+        ...shardedUnlessChosen(flags),
+        ...flags,
+      ];
       const options = { index, name, port, folder: join(this.folder, name), flags: own, hasSmallDisk: hasSmallDisks };
       this.machines.push(new Machine(this.network, options));
     }

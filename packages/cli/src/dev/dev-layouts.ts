@@ -1,0 +1,29 @@
+/** Chooses the layout flags with which `torc dev` starts its nodes. */
+import { existsSync } from 'node:fs';
+import { databaseListText } from '@torc/server/join/database-list';
+import { EARLIER_LAYOUTS } from '@torc/server/join/layout-candidates';
+import { expectedMembers, parsePeerList } from '@torc/server/join/peer-list';
+import { clusterIdIn } from '@torc/server/join/peering';
+import { ReadOnlyDisk } from '../read-only-disk.ts';
+
+export interface LayoutFlags {
+  readonly sharded?: string;
+  readonly unsharded?: string;
+}
+
+/**
+ * A ring that was created with an earlier default gets the flags for that default. Otherwise two nodes whose
+ * directories were deleted could create a second ring before they find the third.
+ */
+export function layoutArguments(flags: LayoutFlags, directories: readonly string[], peers: string): string[] {
+  const ids = directories.filter(existsSync).map((directory) => clusterIdIn(new ReadOnlyDisk(directory)));
+  const earlier = EARLIER_LAYOUTS.find((layouts) =>
+    ids.includes(expectedMembers(parsePeerList(peers), '', false, layouts).clusterId),
+  );
+  const { sharded, unsharded } =
+    earlier === undefined ? flags : { sharded: 'none', unsharded: databaseListText(earlier.unsharded) };
+  return [
+    ...(sharded === undefined ? [] : ['--sharded', sharded]),
+    ...(unsharded === undefined ? [] : ['--unsharded', unsharded]),
+  ];
+}

@@ -1,0 +1,19 @@
+/**
+ * A ring whose operator has not chosen a layout for database 0 shards it when the ring gets more members than copies.
+ * A label marks such a ring, so the rings of earlier releases keep their layouts.
+ */
+import { labelOf, withLabel } from './labels.ts';
+import type { Label, Topology } from './topology.ts';
+
+export const GROWING_DATABASE = 0;
+
+export const SHARD_ON_GROWTH: Label = { key: 'shard-on-growth', value: String(GROWING_DATABASE) };
+
+export function shardsOnGrowth(topology: Topology): boolean {
+  return labelOf(topology, SHARD_ON_GROWTH.key) !== undefined;
+}
+
+/** Returns the next topology, in which only an operator changes the layout, or `undefined` if that holds already. */
+export function withPinnedLayout(topology: Topology): Topology | undefined {
+  return shardsOnGrowth(topology) ? withLabel(topology, SHARD_ON_GROWTH.key, undefined) : undefined;
+}

@@ -1,0 +1,41 @@
+/**
+ * Decides the layouts of a new ring. Every database starts unsharded, except those with siblings. Database 0 is sharded
+ * once the ring has more members than copies.
+ */
+import { GROWING_DATABASE } from '@torc/cluster/topology/shard-on-growth';
+import { type Bucket, DEFAULT_BUCKETS } from '../bucket.ts';
+import { FIRST_COPIES } from './first-topology.ts';
+
+/** The layouts that an operator has chosen, as database numbers. */
+export interface LayoutPins {
+  readonly sharded?: readonly number[];
+  /** If this is set, all other databases are sharded. */
+  readonly unsharded?: readonly number[];
+}
+
+export interface FirstLayouts {
+  /** In ascending order. */
+  readonly unsharded: readonly number[];
+  /** Whether database 0 is unsharded only until the ring grows. */
+  readonly shardsOnGrowth: boolean;
+}
+
+export function firstLayouts(
+  { sharded = [], unsharded }: LayoutPins,
+  memberCount: number,
+  buckets: readonly Bucket[] = DEFAULT_BUCKETS,
+): FirstLayouts {
+  if (unsharded !== undefined) return { unsharded, shardsOnGrowth: false };
+  const isSharded = ({ db, conflict }: Bucket): boolean =>
+    sharded.includes(db) || conflict === 'siblings' || (db === GROWING_DATABASE && memberCount > FIRST_COPIES);
+  const rest = buckets.filter((bucket) => !isSharded(bucket)).map(({ db }) => db);
+  return { unsharded: rest, shardsOnGrowth: rest.includes(GROWING_DATABASE) };
+}
+
+/** Returns the reason why these pins contradict each other, if they do. */
+export function pinConflict({ sharded = [], unsharded = [] }: LayoutPins): string | undefined {
+  const db = sharded.find((one) => unsharded.includes(one));
+  return db === undefined
+    ? undefined
+    : `database ${db} is listed as both sharded and unsharded: remove it from one list`;
+}

@@ -1,0 +1,32 @@
+/**
+ * A directory is *unconfirmed* from its enrolment until its node first exchanges a greeting with another member. Until
+ * then the node has neither voted nor stored a replica, so it can still enrol in another ring of the same members.
+ */
+import type { Disk } from '@torc/base/ports/disk';
+import { encodeTopology } from '@torc/cluster/topology/codec';
+import { AtomicFile } from './atomic-file.ts';
+import { HEARD_FILE, STARTS_FILE } from './cluster-files.ts';
+import type { Expected } from './enrol.ts';
+import { firstTopology } from './first-topology.ts';
+import { type DirectoryIdentity, readIdentity, writeIdentity } from './identity-file.ts';
+import { replaceSmallFile } from './small-file.ts';
+import { decodeStarts } from './start-list.ts';
+import { TOPOLOGY_FILE } from './topology-file.ts';
+
+/** Returns the directory's identity if it is unconfirmed. Throws a `DamageError` if the identity is damaged. */
+export function unconfirmedIdentity(disk: Disk): DirectoryIdentity | undefined {
+  const identity = readIdentity(disk);
+  if (identity === undefined || new AtomicFile(disk, HEARD_FILE).read() !== undefined) return undefined;
+  const starts = new AtomicFile(disk, STARTS_FILE).read();
+  return starts !== undefined && decodeStarts(starts, STARTS_FILE).hasMet ? undefined : identity;
+}
+
+/**
+ * Enrols an unconfirmed directory in the expected ring. It keeps its actor number, which depends only on the members'
+ * names, and its hints. After a crash between the two writes, the topology names the ring, and this must be repeated.
+ */
+export async function enrolAgain(disk: Disk, identity: DirectoryIdentity, expected: Expected): Promise<void> {
+  const { clusterId, members } = expected;
+  await replaceSmallFile(disk, TOPOLOGY_FILE, encodeTopology(firstTopology(clusterId, members, expected)));
+  await writeIdentity(disk, { ...identity, clusterId });
+}

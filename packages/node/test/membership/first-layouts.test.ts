@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
+import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
+import { shardsOnGrowth } from '@torc/cluster/topology/shard-on-growth';
+import { DEFAULT_BUCKETS } from '@torc/node/bucket';
+import { firstLayouts, pinConflict } from '@torc/node/membership/first-layouts';
+import { firstTopology } from '@torc/node/membership/first-topology';
+
+const ALL = DEFAULT_BUCKETS.map(({ db }) => db);
+const without = (...dbs: number[]): number[] => ALL.filter((db) => !dbs.includes(db));
+
+test('every database starts unsharded, except database 0 in a ring with more members than copies', () => {
+  for (const count of [1, 2, 3]) assert.deepEqual(firstLayouts({}, count), { unsharded: ALL, shardsOnGrowth: true });
+  assert.deepEqual(firstLayouts({}, 4), { unsharded: without(0), shardsOnGrowth: false });
+});
+
+test('databases with siblings are sharded', () => {
+  const buckets = DEFAULT_BUCKETS.map((one) => (one.db === 2 ? { ...one, conflict: 'siblings' as const } : one));
+  assert.deepEqual(firstLayouts({}, 3, buckets).unsharded, without(2));
+});
+
+test('a list of sharded databases leaves the others to the default', () => {
+  assert.deepEqual(firstLayouts({ sharded: [5] }, 3), { unsharded: without(5), shardsOnGrowth: true });
+  assert.deepEqual(firstLayouts({ sharded: [0] }, 3), { unsharded: without(0), shardsOnGrowth: false });
+});
+
+test('a list of unsharded databases pins all layouts, whatever the size of the ring', () => {
+  assert.deepEqual(firstLayouts({ unsharded: [0, 3] }, 5), { unsharded: [0, 3], shardsOnGrowth: false });
+  assert.deepEqual(firstLayouts({ unsharded: [] }, 3), { unsharded: [], shardsOnGrowth: false });
+});
+
+test('a database cannot be in both lists', () => {
+  assert.match(pinConflict({ sharded: [1, 2], unsharded: [2, 3] }) ?? '', /^database 2 is listed as both/);
+  assert.equal(pinConflict({ sharded: [1], unsharded: [2] }), undefined);
+});
+
+test('the first topology records whether database 0 is sharded on growth', () => {
+  const members = ['a', 'b', 'c'].map((id) => ({ id, host: id, rack: 'r', dc: 'd', weight: 1 }));
+  for (const [pins, expected] of [
+    [{}, true],
+    [{ unsharded: ALL }, false],
+  ] as const) {
+    const topology = decodeTopology(encodeTopology(firstTopology('id', members, firstLayouts(pins, 3))));
+    assert.deepEqual([unshardedDatabases(topology), shardsOnGrowth(topology)], [ALL, expected]);
+  }
+});

@@ -1,0 +1,93 @@
+/**
+ * Chooses the ring of a member that is listed in `--peers`, among those that differ only in their layouts
+ * (`layout-candidates.ts`). If no other member is up, a new node must still start, so it assumes its own settings. It
+ * can revise that choice until it has met a member (`@torc/node/membership/unconfirmed`).
+ */
+import { DamageError, DiskError } from '@torc/base/errors';
+import type { Clock, Timer } from '@torc/base/ports/clock';
+import type { Disk } from '@torc/base/ports/disk';
+import type { Expected } from '@torc/node/membership/enrol';
+import { type DirectoryIdentity, readIdentity } from '@torc/node/membership/identity-file';
+import { readTopology } from '@torc/node/membership/topology-file';
+import { enrolAgain, unconfirmedIdentity } from '@torc/node/membership/unconfirmed';
+import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
+import { type LayoutCandidate, layoutCandidates, runningCandidate } from './layout-candidates.ts';
+import { expectedMembers, type ListedMember, type RingSettings } from './peer-list.ts';
+
+const POLL_MS = 500;
+
+interface Listed extends RingSettings {
+  readonly node: string;
+  readonly members: readonly ListedMember[];
+  readonly mayFound: boolean;
+}
+
+export class RingChoice {
+  readonly #listed: Listed;
+  readonly #dialer: PeerDialer;
+  readonly #candidates: readonly LayoutCandidate[];
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(listed: Listed, dialer: PeerDialer) {
+    this.#listed = listed;
+    this.#dialer = dialer;
+    this.#candidates = layoutCandidates(listed.members, listed);
+  }
+
+  /** Returns the ring in which to enrol a new directory. Moves an unconfirmed one to the ring of the other members. */
+  async choose(disk: Disk): Promise<Expected> {
+    if (readIdentity(disk) === undefined) return this.#expected(await this.#running(this.#candidates.slice(1)));
+    const identity = revisable(disk);
+    if (identity === undefined) return this.#expected(undefined);
+    const alternatives = this.#alternativesTo(identity);
+    const interrupted = alternatives.find(({ clusterId }) => clusterId === readTopology(disk)?.clusterId);
+    const chosen = interrupted ?? (await this.#running(alternatives));
+    if (chosen !== undefined) await enrolAgain(disk, identity, this.#expected(chosen));
+    return this.#expected(chosen);
+  }
+
+  /** Calls `onMistaken` once if the other members turn out to run another ring. A restart then joins that ring. */
+  watch(clock: Clock, disk: Disk, onMistaken: () => void): void {
+    const identity = revisable(disk);
+    const alternatives = identity === undefined ? [] : this.#alternativesTo(identity);
+    if (alternatives.length === 0) return;
+    const poll = async (): Promise<void> => {
+      const running = await this.#running(alternatives);
+      if (this.#isClosed) return;
+      if (running !== undefined && revisable(disk) !== undefined) onMistaken();
+      else this.watch(clock, disk, onMistaken);
+    };
+    this.#timer = clock.setTimer(POLL_MS, () => void poll());
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  #alternativesTo({ clusterId, node }: DirectoryIdentity): readonly LayoutCandidate[] {
+    const at = this.#candidates.findIndex((candidate) => candidate.clusterId === clusterId);
+    return at < 0 || node !== this.#listed.node ? [] : this.#candidates.slice(at + 1);
+  }
+
+  #running(candidates: readonly LayoutCandidate[]): Promise<LayoutCandidate | undefined> {
+    const others = this.#listed.members.filter(({ node }) => node !== this.#listed.node);
+    return runningCandidate(this.#dialer, others, candidates);
+  }
+
+  #expected(chosen: LayoutCandidate | undefined): Expected {
+    const { members, node, mayFound } = this.#listed;
+    return expectedMembers(members, node, mayFound, chosen?.settings ?? this.#listed);
+  }
+}
+
+/** A directory with unreadable files is not revised. The node reports or salvages these files when it opens them. */
+function revisable(disk: Disk): DirectoryIdentity | undefined {
+  try {
+    return unconfirmedIdentity(disk);
+  } catch (error) {
+    if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
+    return undefined;
+  }
+}

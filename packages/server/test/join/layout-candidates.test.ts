@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { databaseListText, firstLayouts, type LayoutPins, parseDatabaseList } from '@torc/server/join/database-list';
+import { layoutCandidates } from '@torc/server/join/layout-candidates';
+import { parsePeerList } from '@torc/server/join/peer-list';
+
+function candidatesOf(count: number, pins: LayoutPins): string[] {
+  const members = parsePeerList(Array.from({ length: count }, (_, n) => `n${n}=h${n}:17379`).join());
+  const candidates = layoutCandidates(members, firstLayouts(pins, count));
+  assert.equal(new Set(candidates.map(({ clusterId }) => clusterId)).size, candidates.length);
+  return candidates.map(({ settings }) => databaseListText(settings.unsharded ?? []));
+}
+
+test('a node without layout flags also accepts the rings of earlier defaults', () => {
+  assert.deepEqual(candidatesOf(3, {}), ['0-15', '1-15', 'none']);
+  assert.deepEqual(candidatesOf(5, {}), ['1-15', 'none']);
+});
+
+test('a node accepts only layouts that rank after its own, so two nodes never swap', () => {
+  assert.deepEqual(candidatesOf(3, { unsharded: parseDatabaseList('1-15') }), ['1-15', 'none']);
+  assert.deepEqual(candidatesOf(3, { unsharded: [] }), ['none']);
+  assert.deepEqual(candidatesOf(3, { sharded: [15] }), ['0-14', '0-15', '1-15', 'none']);
+});
