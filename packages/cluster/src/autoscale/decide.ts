@@ -5,7 +5,7 @@
  * 2. It removes a node only if all members are reachable and all partitions are fully replicated.
  * 3. It does not remove a node if that would push the others close to the threshold for growing.
  * 4. A threshold must be exceeded continuously for some time. A gap in the observations restarts that timer.
- * 5. It adds no node for a load that an unsharded database causes.
+ * 5. It adds no node for a load that an unsharded database causes. It shards that database instead, if it may.
  */
 import { type Policy, type Signal, SIGNALS } from './policy.ts';
 
@@ -29,7 +29,15 @@ export interface UnshardedLoad {
   readonly accesses: number;
   /** The value that the signal `disk` would have if the members stored nothing else. */
   readonly disk: number;
+  /** Why the autoscaler may not shard the database, or null if it may. */
+  readonly obstacle: keyof typeof OBSTACLES | null;
 }
+
+const OBSTACLES = {
+  pinned: 'an operator has chosen its layout',
+  fails: 'it has run commands that would then fail',
+  unknown: 'its uses are not fully recorded',
+} as const;
 
 export interface Memory {
   readonly lookedMs: number;
@@ -59,7 +67,9 @@ export type Reason =
   | 'low';
 
 export interface Decision {
-  readonly action: 'add' | 'remove' | 'hold';
+  readonly action: 'add' | 'remove' | 'shard' | 'hold';
+  /** The database to shard. */
+  readonly db?: number;
   readonly reason: Reason;
   /** A human-readable explanation. */
   readonly text: string;
@@ -142,9 +152,16 @@ function growth(policy: Policy, memory: Memory, seen: Observation): Decision {
     .map((signal) => `${signalText(signal, seen[signal])} is above ${valueText(signal, grow.thresholds[signal] ?? 0)}`)
     .join(', ');
   const limits = due.map((signal) => limitingDatabase(policy, seen, signal));
+  const shardable = limits.find((limit) => limit?.obstacle === null);
+  if (shardable !== undefined) {
+    const { db } = shardable;
+    const why = `${text}, because of the unsharded database ${db}`;
+    return paused(memory, grow.pauseMs, why) ?? { action: 'shard', db, reason: 'unsharded', text: why };
+  }
   const [limit] = limits;
-  if (limit !== undefined && !limits.includes(undefined)) {
-    return hold('unsharded', `${text}, but more nodes cannot help the unsharded database ${limit.db}: see torc db`);
+  if (limit?.obstacle && !limits.includes(undefined)) {
+    const why = `more nodes cannot help the unsharded database ${limit.db}, and ${OBSTACLES[limit.obstacle]}`;
+    return hold('unsharded', `${text}, but ${why}: see torc db`);
   }
   if (seen.nodes >= maxNodes) return hold('at-max', `${text}, but max-nodes is ${maxNodes}`);
   if (due.length === 0) return hold('rising', `${text}, but for less than ${timeText(grow.forMs)}`);

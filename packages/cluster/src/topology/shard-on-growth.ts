@@ -13,6 +13,11 @@ export function shardsOnGrowth(topology: Topology): boolean {
   return labelOf(topology, SHARD_ON_GROWTH.key) !== undefined;
 }
 
+/** Whether only an operator may change the database's layout. */
+export function isPinned(topology: Topology, db: number): boolean {
+  return db !== GROWING_DATABASE || !shardsOnGrowth(topology);
+}
+
 /** Returns the next topology, in which only an operator changes the layout, or `undefined` if that holds already. */
 export function withPinnedLayout(topology: Topology): Topology | undefined {
   return shardsOnGrowth(topology) ? withLabel(topology, SHARD_ON_GROWTH.key, undefined) : undefined;

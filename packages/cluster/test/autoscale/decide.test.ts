@@ -150,14 +150,16 @@ test('a steady load with noise never makes the ring turn round, whatever the thr
 });
 
 test('a full disk adds a node only if the unsharded databases would then fit below the threshold', () => {
-  const decisionFor = (seen: Partial<Observation>, disk: number): string => {
+  const decisionFor = (seen: Partial<Observation>, disk: number, obstacle: 'pinned' | null): string => {
     const nowMs = DEFAULT_POLICY.grow.pauseMs;
     const memory = { ...firstMemory(0), lookedMs: nowMs, highSinceMs: { disk: 0, eventLoop: 0 } };
-    const inputs = { ...CALM, disk: 0.8, ...seen, unsharded: [{ db: 1, accesses: 0, disk }] };
+    const inputs = { ...CALM, disk: 0.8, ...seen, unsharded: [{ db: 1, accesses: 0, disk, obstacle }] };
     const { action, reason } = decide(DEFAULT_POLICY, memory, inputs, nowMs).decision;
     return `${action} ${reason}`;
   };
-  assert.equal(decisionFor({}, 0.6), 'add high');
-  assert.equal(decisionFor({}, 0.75), 'hold unsharded');
-  assert.equal(decisionFor({ eventLoop: 0.9 }, 0.75), 'add high');
+  assert.equal(decisionFor({}, 0.6, null), 'add high');
+  assert.equal(decisionFor({}, 0.75, null), 'shard unsharded');
+  assert.equal(decisionFor({ nodes: DEFAULT_POLICY.maxNodes }, 0.75, null), 'shard unsharded');
+  assert.equal(decisionFor({}, 0.75, 'pinned'), 'hold unsharded');
+  assert.equal(decisionFor({ eventLoop: 0.9 }, 0.75, 'pinned'), 'add high');
 });

@@ -100,7 +100,7 @@ export class RingApi {
     this.dcs = new DcApi(member, this.growth, clock);
     this.quiesce = new QuiesceApi(member, this.growth, clock);
     this.databases = new DatabaseApi(member, this.growth, clock);
-    this.scaled = new ScaledMember(member, this.growth);
+    this.scaled = new ScaledMember(member, this.growth, this.databases);
     this.copies = new CopyCounts(member, clock);
   }
 

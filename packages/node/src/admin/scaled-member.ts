@@ -2,9 +2,12 @@
 import type { Observation, UnshardedLoad } from '@torc/cluster/autoscale/decide';
 import { lostSpread } from '@torc/cluster/autoscale/lost-spread';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
+import { isPinned } from '@torc/cluster/topology/shard-on-growth';
 import { layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
 import type { DatabaseReport, NoReport } from '../databases/database-survey.ts';
+import { shardingSafety } from '../databases/sharding-safety.ts';
 import type { Member } from '../member.ts';
+import type { DatabaseApi } from './database-api.ts';
 import type { GrowthApi } from './growth-api.ts';
 import { type LoadSurvey, type MemberLoad, ringHeat } from '../balancing/load-survey.ts';
 import type { RingView } from '../membership/ring-view.ts';
@@ -18,12 +21,14 @@ export class ScaledMember implements ScaledRing {
   readonly #survey: LoadSurvey;
   readonly #growth: GrowthApi;
   readonly #member: Member;
+  readonly #databases: DatabaseApi;
 
-  constructor(member: Member, growth: GrowthApi) {
+  constructor(member: Member, growth: GrowthApi, databases: DatabaseApi) {
     this.#ring = member.ring;
     this.#survey = member.heat.survey;
     this.#growth = growth;
     this.#member = member;
+    this.#databases = databases;
   }
 
   get self(): string {
@@ -85,11 +90,19 @@ export class ScaledMember implements ScaledRing {
     const change = await this.#growth.apply({ kind: 'remove', node: member });
     return 'refused' in change ? change.message : undefined;
   }
+
+  async shard(db: number): Promise<string | undefined> {
+    // The warnings are not passed on, because they quote keys and decisions are logged.
+    const { isSafe } = await shardingSafety(this.#member.node, db);
+    if (!isSafe) return 'the members have not confirmed that it is safe: see torc db';
+    const change = await this.#databases.changeLayout([db], 'sharded', 0);
+    return typeof change === 'string' ? undefined : change.message;
+  }
 }
 
 /** `loads` and `reports` are keyed by numeric node id. */
 function unshardedLoads(
-  { ring: { topology }, router }: Member,
+  { node, ring: { topology }, router }: Member,
   loads: ReadonlyMap<number, MemberLoad>,
   reports: ReadonlyMap<number, DatabaseReport | NoReport>,
 ): UnshardedLoad[] {
@@ -101,10 +114,13 @@ function unshardedLoads(
       const bytes = typeof report === 'object' ? report.stored.find((one) => one.db === db)?.bytes : undefined;
       return (bytes ?? 0) / Math.max(1, dataBytes + freeBytes);
     });
+    const { verdict } = node.uses.of(db);
+    const isUnsafe = verdict === 'fails' || verdict === 'unknown';
     return {
       db,
       accesses: thousandths((heat.get(router.partitionAt(db, 0) ?? -1) ?? 0) / allHeat),
       disk: thousandths(Math.max(0, ...disks)),
+      obstacle: isPinned(topology, db) ? 'pinned' : isUnsafe ? verdict : null,
     };
   });
   return all.filter(({ accesses, disk }) => accesses > 0 || disk > 0);

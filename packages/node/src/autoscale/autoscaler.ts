@@ -28,7 +28,7 @@ const AGAIN_LOOKS = 6;
 export interface DecisionRecord extends Decision {
   readonly timeMs: number;
   readonly inputs: Observation;
-  /** Set for `add` and `remove` decisions. `advised` means that no provider is configured, so nothing was done. */
+  /** Set unless the action is `hold`. `advised` means that no provider is configured, so nothing was done. */
   readonly outcome?: 'begun' | 'advised' | 'refused';
   readonly node?: string;
   /** The reason, if the outcome is `refused`. */
@@ -218,15 +218,28 @@ export class Autoscaler {
     if (problem !== undefined) this.#fail(`${node.name} is not a member, and could not be stopped: ${problem}`);
   }
 
-  async #act({ action }: Decision): Promise<Outcome> {
+  async #act({ action, db }: Decision): Promise<Outcome> {
     const { clock, policy, provider } = this.#parts;
     if (action === 'hold') return {};
     if (provider === undefined) return { outcome: 'advised' };
     if (this.#refused?.action === action && clock.monotonicMs() < this.#refused.untilMs) return this.#refused.outcome;
-    const outcome = await (action === 'add' ? this.#add(provider) : this.#remove(provider));
+    const outcome = await (db !== undefined
+      ? this.#shard(db)
+      : action === 'add'
+        ? this.#add(provider)
+        : this.#remove(provider));
     const untilMs = clock.monotonicMs() + AGAIN_LOOKS * policy.everyMs;
     this.#refused = outcome.outcome === 'refused' ? { action, outcome, untilMs } : undefined;
     return outcome;
+  }
+
+  async #shard(db: number): Promise<Outcome> {
+    const { clock, ring } = this.#parts;
+    const problem = await ring.shard(db);
+    if (problem !== undefined) return { outcome: 'refused', problem };
+    // The change may end before the next observation, and the load that was measured before it is obsolete.
+    this.#memory &&= firstMemory(clock.monotonicMs());
+    return { outcome: 'begun' };
   }
 
   async #add(provider: Provider): Promise<Outcome> {

@@ -27,4 +27,6 @@ export interface ScaledRing {
   planRemoval(member: string): Promise<string | undefined>;
   /** Starts the removal. Resolves to an error message on failure. */
   remove(member: string): Promise<string | undefined>;
+  /** Starts to shard a database, unless the members' latest records forbid it. Resolves to an error message if not. */
+  shard(db: number): Promise<string | undefined>;
 }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULT_POLICY, type Policy } from '@torc/cluster/autoscale/policy';
 import { SimClock } from '@torc/sim/clock';
+import type { UnshardedLoad } from '@torc/cluster/autoscale/decide';
 import { Scheduler } from '@torc/sim/scheduler';
 import { Autoscaler } from '../../src/autoscale/autoscaler.ts';
 import { nextNode, type Provider, ProviderError } from '../../src/autoscale/provider.ts';
@@ -25,6 +26,7 @@ class World {
   named: string | undefined;
   commands = 50;
   isChanging = false;
+  unsharded: readonly UnshardedLoad[] = [];
   readonly down = new Set<string>();
   /** The provider's running nodes. */
   readonly running = new Set<string>();
@@ -86,7 +88,7 @@ class World {
 function ringOf(world: World, self: string): ScaledRing {
   const look = (): Sight => {
     const { commands, down, isChanging, members } = world;
-    const figures = { disk: 0, eventLoop: 0, p99Ms: 0, hotPartition: 0, commands };
+    const figures = { disk: 0, eventLoop: 0, p99Ms: 0, hotPartition: 0, commands, unsharded: world.unsharded };
     const states = { nodes: members.length, silent: down.size, isChanging, isReplicated: down.size === 0 };
     return { observation: { ...figures, ...states }, isUnanimous: down.size === 0 && world.fault !== 'disagree' };
   };
@@ -108,6 +110,11 @@ function ringOf(world: World, self: string): ScaledRing {
     planRemoval: () => {
       world.onPlan();
       return Promise.resolve(world.fault === 'no-room' ? 'n1 lacks 3 GiB' : undefined);
+    },
+    shard: (db) => {
+      world.events.push(`shard ${db}`);
+      world.unsharded = [];
+      return Promise.resolve(undefined);
     },
     remove: (member) => {
       world.events.push(`remove ${member}`);
@@ -219,4 +226,20 @@ test('without a provider it only advises', async () => {
 test("only a prefix and a plain number make a name the provider's", () => {
   const members = ['n7', 'auto-2', 'auto-10', 'auto-011', 'auto-12x', 'auto-13; true', 'auto-1e3'];
   assert.deepEqual(nextNode(members, { prefix: 'auto-', firstNumber: 1 }), { name: 'auto-11', number: 11 });
+});
+
+test('no node is added for a busy unsharded database, which is sharded as soon as that is safe', async () => {
+  const world = new World();
+  const busy = { db: 2, accesses: 0.9, disk: 0 };
+  world.commands = 500;
+  world.unsharded = [{ ...busy, obstacle: 'fails' }];
+  await world.scheduler.runFor(100_000);
+  assert.deepEqual(world.events, ['n1 runs']);
+  assert.match(
+    world.autoscalers.get('n1')?.status.decisions.at(-1)?.text ?? '',
+    /cannot help the unsharded database 2/,
+  );
+  world.unsharded = [{ ...busy, obstacle: null }];
+  await world.until(() => world.members.length === 4);
+  assert.deepEqual(world.events, ['n1 runs', 'shard 2', 'start auto-1']);
 });

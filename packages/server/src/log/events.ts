@@ -468,12 +468,12 @@ export const EVENTS = {
     text: 'autoscaler made a decision',
     fields: {
       action:
-        'autoscaler decision: add a node, remove one, or hold (no change); a repeated decision is logged at level debug',
+        'autoscaler decision: add a node, remove one, shard a database, or hold (no change); a repeated decision is logged at level debug',
       reason: 'reason code',
       why: 'reason as text',
-      outcome: 'result of a decision to add or remove a node: begun, advised (recommended only) or refused',
+      outcome: 'result of a decision other than hold: begun, advised (recommended only) or refused',
       member: 'node to add or remove',
-      problem: 'why adding or removing the node was refused',
+      problem: 'why the action was refused',
       nodes: 'members in the ring',
       silent: 'members that did not report their load',
       disk: 'disk usage, from 0 to 1',
