@@ -6,9 +6,9 @@ const [producer, worker] = process.argv
   .slice(2, 4)
   .map((port) => new Queue('numbers', { redis: { host: '127.0.0.1', port: Number(port) } }));
 
-void worker.process(async ({ data, attemptsMade }) => {
-  if (data.failsOnce && attemptsMade === 0) throw new Error('the first attempt fails');
-  return data.number * 2;
+void worker.process(({ data, attemptsMade }) => {
+  if (data.failsOnce && attemptsMade === 0) return Promise.reject(new Error('the first attempt fails'));
+  return Promise.resolve(data.number * 2);
 });
 const jobs = [
   await producer.add({ number: 1 }),
