@@ -33,6 +33,8 @@ export interface UnshardedLoad {
   readonly obstacle: keyof typeof OBSTACLES | null;
 }
 
+const COPIES = 3;
+
 const OBSTACLES = {
   pinned: 'an operator has chosen its layout',
   fails: 'it has run commands that would then fail',
@@ -152,7 +154,9 @@ function growth(policy: Policy, memory: Memory, seen: Observation): Decision {
     .map((signal) => `${signalText(signal, seen[signal])} is above ${valueText(signal, grow.thresholds[signal] ?? 0)}`)
     .join(', ');
   const limits = due.map((signal) => limitingDatabase(policy, seen, signal));
-  const shardable = limits.find((limit) => limit?.obstacle === null);
+  // Sharding frees no space while every node stores all data.
+  const helps = (at: number): boolean => due[at] !== 'disk' || maxNodes > COPIES;
+  const shardable = limits.find((limit, at) => limit?.obstacle === null && helps(at));
   if (shardable !== undefined) {
     const { db } = shardable;
     const why = `${text}, because of the unsharded database ${db}`;

@@ -150,13 +150,19 @@ test('a steady load with noise never makes the ring turn round, whatever the thr
 });
 
 test('a full disk adds a node only if the unsharded databases would then fit below the threshold', () => {
-  const decisionFor = (seen: Partial<Observation>, disk: number, obstacle: 'pinned' | null): string => {
+  const decisionFor = (
+    seen: Partial<Observation>,
+    disk: number,
+    obstacle: 'pinned' | null,
+    policy = DEFAULT_POLICY,
+  ): string => {
     const nowMs = DEFAULT_POLICY.grow.pauseMs;
     const memory = { ...firstMemory(0), lookedMs: nowMs, highSinceMs: { disk: 0, eventLoop: 0 } };
     const inputs = { ...CALM, disk: 0.8, ...seen, unsharded: [{ db: 1, accesses: 0, disk, obstacle }] };
-    const { action, reason } = decide(DEFAULT_POLICY, memory, inputs, nowMs).decision;
+    const { action, reason } = decide(policy, memory, inputs, nowMs).decision;
     return `${action} ${reason}`;
   };
+  assert.equal(decisionFor({ nodes: 3 }, 0.75, null, { ...DEFAULT_POLICY, maxNodes: 3 }), 'hold at-max');
   assert.equal(decisionFor({}, 0.6, null), 'add high');
   assert.equal(decisionFor({}, 0.75, null), 'shard unsharded');
   assert.equal(decisionFor({ nodes: DEFAULT_POLICY.maxNodes }, 0.75, null), 'shard unsharded');
