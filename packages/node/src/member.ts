@@ -5,12 +5,14 @@ import { FEATURES, FUNCTIONS, type PeerIdentity, REPORTS, type Transport, USERS 
 import { SilenceDetector } from '@torc/cluster/failure/detector';
 import { LAYOUT_CHANGE_FORMAT, type Topology } from '@torc/cluster/topology/topology';
 import { isAboutToShard } from '@torc/cluster/topology/layout-changes';
+import { isPinned } from '@torc/cluster/topology/shard-on-growth';
 import type { StartName } from '@torc/wire/peer/messages';
 import { HeatBalancer } from './balancing/heat-balancer.ts';
 import { LeaderAffinity } from './balancing/leader-affinity.ts';
 import { DatabaseSurvey } from './databases/database-survey.ts';
 import { PageRelocation } from './databases/page-relocation.ts';
 import { UseExchange } from './databases/use-exchange.ts';
+import { mayBreakPrograms } from './databases/use-record.ts';
 import { LayoutDriver } from './databases/layout-driver.ts';
 import { SwitchParticipant } from './databases/switch-participant.ts';
 import { leaderCollectorScope } from './collector/leader-collector-scope.ts';
@@ -201,7 +203,12 @@ function layoutPartsOf(
   const shared = { ...core, ...parts.ports, engine: parts.engine };
   const isPending = (db: number): boolean => isAboutToShard(core.ring.topology, db);
   const relocation = new PageRelocation({ node, parts, leaders: core.leaders, isPending });
-  const participant = new SwitchParticipant({ ...shared, shardingObstacle: (db) => relocation.advance(db) });
+  // An operator's request pins the layout, so an unpinned one was requested automatically, perhaps long ago.
+  const shardingObstacle = (db: number): string | undefined =>
+    !isPinned(core.ring.topology, db) && mayBreakPrograms(node.uses.of(db))
+      ? `has recorded uses that sharding may break: run torc db cancel ${db}, or torc db shard ${db} --force`
+      : relocation.advance(db);
+  const participant = new SwitchParticipant({ ...shared, shardingObstacle });
   const databases = new DatabaseSurvey({ ...shared, collector: parts.collector, disk });
   return { databases, layouts: new LayoutDriver({ ...shared, participant }), relocation };
 }

@@ -22,8 +22,8 @@ import type { ServeOptions } from './server.ts';
 import { nodeNameOf } from './tls/certificates.ts';
 
 export class RingSide {
-  /** Resolves if this node has enrolled in a ring of its own, and the listed members run an earlier one. */
-  readonly mistaken: Promise<void>;
+  /** Resolves to the id of the ring that the other members run, if this node has enrolled in another. */
+  readonly mistaken: Promise<string>;
   readonly host: RingHost;
   readonly changes: MemberChanges;
   readonly clocks: ClockSkewMonitor;

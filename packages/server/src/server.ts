@@ -113,8 +113,8 @@ export class TorcServer {
   readonly asked: Promise<void>;
   /** Resolves with the node's name when it is removed from the ring. The caller must then call `close`. */
   readonly removed: Promise<string>;
-  /** Resolves when the node must be closed and started again, to join the ring of its listed peers. */
-  readonly needsRestart: Promise<void>;
+  /** Resolves if the node's peers run another ring. To join it, start again with this as `foundClusterId`. */
+  readonly needsRestart: Promise<string>;
   readonly #options: ServeOptions;
   readonly #runtime: NodeRuntime;
   readonly #resp: RespServer;
@@ -145,7 +145,7 @@ export class TorcServer {
     this.removed = new Promise((resolve) => {
       this.#onRemoved = resolve;
     });
-    this.needsRestart = ring?.mistaken.then(() => runtime.log.emit('other-ring-found', {})) ?? new Promise(() => {});
+    this.needsRestart = ring?.mistaken.finally(() => runtime.log.emit('other-ring-found', {})) ?? new Promise(() => {});
     this.#runtime = runtime;
     this.#resp = resp;
     this.#metrics = metrics;

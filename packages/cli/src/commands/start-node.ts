@@ -20,6 +20,10 @@ import { startProblem } from '../settings/start-problem.ts';
  */
 const READY_WAIT_MS = 10_000;
 
+interface FoundRing {
+  readonly foundClusterId: string;
+}
+
 /**
  * Starts the node and runs it until it is stopped. If `forming` is given, the node first creates or joins a ring,
  * unless its data directory shows that it is already a member.
@@ -35,8 +39,8 @@ export async function startNode(options: ServeOptions, forming: Forming | undefi
     ? port
     : `${own?.port ?? port} or ${own?.peerPort ?? options.peerPort ?? port + PEER_PORT_OFFSET}`;
   const tlsPort = options.tlsPort === undefined || options.tlsPort === port ? '' : ` or ${options.tlsPort}`;
-  await run(dataDirectory, `${ports}${tlsPort}`, async (stopped) => {
-    if (forming === undefined) return serve(options);
+  await run(dataDirectory, `${ports}${tlsPort}`, async (stopped, found) => {
+    if (forming === undefined) return serve(peering ? { ...options, peering: { ...peering, ...found } } : options);
     const waits = ({ node, host, respPort }: ListedMember): void => {
       process.stdout.write(`torc forming resp=${endpointText({ host, port: respPort })} node=${node}\n`);
     };
@@ -75,41 +79,46 @@ async function announceMember(server: TorcServer, node: string): Promise<void> {
 async function run(
   directory: string,
   port: number | string,
-  start: (stopped: Promise<undefined>) => Promise<TorcServer | undefined>,
+  start: (stopped: Promise<undefined>, found: FoundRing | undefined) => Promise<TorcServer | undefined>,
 ): Promise<void> {
   // Install the signal handlers first, so that a signal during a slow start is not missed.
   const stopped = stopSignal();
   inlineMore();
   // A closed standard output must not stop the node.
   process.stdout.on('error', () => {});
-  for (;;) {
+  let found: FoundRing | undefined;
+  do {
     let server: TorcServer | undefined;
     try {
-      server = await start(stopped);
+      server = await start(stopped, found);
     } catch (error) {
       process.stderr.write(`torc: ${startProblem(error, directory, port)}\n`);
       setExitCode(error instanceof UnsafeBindError ? 2 : 1);
     }
-    if (server === undefined || !(await runUntilClosed(server, stopped, directory))) return letGoOfParent();
-  }
+    found = server && (await runUntilClosed(server, stopped, directory));
+  } while (found !== undefined);
+  letGoOfParent();
 }
 
-/** Resolves to whether the server must be started again. */
-async function runUntilClosed(server: TorcServer, stopped: Promise<undefined>, directory: string): Promise<boolean> {
-  const restart = server.needsRestart.then(() => true as const);
+/** Resolves to the ring that the node must join with another start, if there is one. */
+async function runUntilClosed(
+  server: TorcServer,
+  stopped: Promise<undefined>,
+  directory: string,
+): Promise<FoundRing | undefined> {
+  const restart = server.needsRestart.then((foundClusterId) => ({ foundClusterId }));
   const end = await Promise.race([stopped, server.asked.then(() => undefined), server.removed, server.failed, restart]);
   if (end instanceof Error) {
     process.stderr.write(`torc: stopped because ${failureText(end)}\n`);
     process.exit(1);
   }
   await server.close();
-  if (typeof end === 'string') {
-    process.stdout.write(`torc removed node=${end}\n`);
-    process.stderr.write(
-      `torc: ${end} was removed from its ring, and has stopped. You can delete ${directory}: ${REJOIN_ADVICE}\n`,
-    );
-  }
-  return end === true;
+  if (typeof end !== 'string') return end;
+  process.stdout.write(`torc removed node=${end}\n`);
+  process.stderr.write(
+    `torc: ${end} was removed from its ring, and has stopped. You can delete ${directory}: ${REJOIN_ADVICE}\n`,
+  );
+  return undefined;
 }
 
 function failureText(error: Error): string {

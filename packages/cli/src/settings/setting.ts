@@ -17,7 +17,16 @@ import type { FormingSettings } from './forming.ts';
 export type StartOptions = Partial<
   Omit<
     ServeOptions & Peering,
-    'engine' | 'version' | 'logger' | 'logOutput' | 'peering' | 'address' | 'seed' | 'foundsAlone' | 'shardsOnGrowth'
+    | 'engine'
+    | 'version'
+    | 'logger'
+    | 'logOutput'
+    | 'peering'
+    | 'address'
+    | 'seed'
+    | 'foundsAlone'
+    | 'shardsOnGrowth'
+    | 'foundClusterId'
   >
 > & {
   readonly engine?: Partial<EngineOptions>;

@@ -26,9 +26,9 @@ async function ask({ port }: RingNode, ...words: string[]): Promise<string> {
 }
 
 /** Deletes a stopped member's data, and starts it without layout flags. */
-async function restartEmpty(ring: ChangingRing, { name, port, process }: RingNode): Promise<void> {
+async function restartEmpty(ring: ChangingRing, { name, port, process }: RingNode, listed = ring.nodes): Promise<void> {
   for (const file of readdirSync(process.folder)) rmSync(join(process.folder, file), { recursive: true });
-  const peers = ring.nodes.map((node) => `${node.name}=127.0.0.1:${node.port + 10_000}`).join();
+  const peers = listed.map((node) => `${node.name}=127.0.0.1:${node.port + 10_000}`).join();
   await process.restartWith('--bootstrap', '--node', name, '--peers', peers, '--port', `${port}`, '--partitions', '16');
 }
 
@@ -59,6 +59,21 @@ test('a member that starts empty while the others are down joins their ring when
   await level(ring.nodes.map(({ process }) => process));
   assert.equal(await ask(n3, 'INCR', 'visits'), '2');
   await ring.run('torc verify');
+});
+
+test('the only listed member of an earlier ring rejoins on an empty disk when the others call it', LIMIT, async () => {
+  await using ring = new ChangingRing();
+  await ring.found(1, '--unsharded', 'none', '--partitions', '16');
+  const n1 = ring.node('n1');
+  for (const name of ['n2', 'n3']) await ring.join(name);
+  assert.equal(await ask(n1, 'INCR', 'visits'), '1');
+  await ring.holds(1);
+  await ring.run('torc converge --wait');
+  await n1.process.kill();
+  await restartEmpty(ring, n1, [n1]);
+  await n1.process.says(/other-ring-found[^]*torc joined/);
+  await ring.holds(1);
+  assert.equal(await ask(n1, 'INCR', 'visits'), '2');
 });
 
 async function addFourthNode(ring: ChangingRing): Promise<string> {
@@ -113,3 +128,12 @@ test(
     assert.equal(await ask(n4, 'GET', 'greeting'), 'hello');
   },
 );
+
+test('nodes that join at the same time shard database 0', LIMIT, async () => {
+  await using ring = new ChangingRing();
+  await ring.found(1, ...DEFAULTS);
+  await ask(ring.node('n1'), 'SET', 'greeting', 'hello');
+  await Promise.all(['n2', 'n3', 'n4'].map((name) => ring.join(name)));
+  await until('database 0 is sharded', 120_000, async () => (await unshardedOf(ring)) === '1-15' || undefined);
+  assert.equal(await ask(ring.node('n4'), 'GET', 'greeting'), 'hello');
+});

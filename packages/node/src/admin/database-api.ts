@@ -98,13 +98,12 @@ export class DatabaseApi {
     if (this.#isChanging) return Promise.resolve(BUSY);
     this.#isChanging = true;
     return refusing(async () => {
-      if (!(await this.#changeIfEmpty(databases, layout))) {
-        await this.#request(databases, layout);
-        const { topology } = this.#member.ring;
-        if (layoutRequestsOf(topology).every((one) => isInPlace(topology, one)))
-          await this.#ends(databases, IN_PLACE_MS);
-      }
+      const wasEmpty = await this.#changeIfEmpty(databases, layout);
+      if (!wasEmpty) await this.#request(databases, layout);
       await this.#pin(databases);
+      const { topology } = this.#member.ring;
+      if (!wasEmpty && layoutRequestsOf(topology).every((one) => isInPlace(topology, one)))
+        await this.#ends(databases, IN_PLACE_MS);
       return this.list();
     }).finally(() => {
       this.#isChanging = false;

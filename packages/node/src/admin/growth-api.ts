@@ -30,7 +30,7 @@ import {
   type Refused,
   refusing,
 } from './change-results.ts';
-import { decideSharding, planAfter } from './sharding-on-growth.ts';
+import { decideSharding, NO_SHARDING, planAfter, type ShardingDecision } from './sharding-on-growth.ts';
 
 /**
  * How long a topology proposal is retried, and (`AGAIN_MS`) the pause between attempts. Retries are needed because a
@@ -85,7 +85,7 @@ export class GrowthApi {
   plan(request: ChangeRequest, options: ChangeOptions = {}): Promise<ChangePlan | Refused> {
     return refusing(async () => {
       const stocks = await this.#prepare(request, options);
-      return planAfter(await decideSharding(this.#member, request), this.#member.ring.topology, request, stocks);
+      return planAfter(await this.#decideSharding(request), this.#member.ring.topology, request, stocks);
     });
   }
 
@@ -97,7 +97,7 @@ export class GrowthApi {
     return refusing(async () => {
       const { ring } = this.#member;
       const stocks = await this.#prepare(request, options);
-      const sharding = await decideSharding(this.#member, request);
+      const sharding = await this.#decideSharding(request);
       planAfter(sharding, ring.topology, request, stocks);
       if (sharding.shards) await this.#shardFirst();
       const asker = askerOf(ring, this.#clock, stocks);
@@ -105,6 +105,9 @@ export class GrowthApi {
       const node = request.kind === 'add' ? request.node.id : request.kind === 'rebalance' ? '' : request.node;
       const asked = new AskedChange(ring.topology, asker, { kind: request.kind, node });
       await this.#agree(asked.once((now) => startChange(withAddresses(now, options), request, asker, replicaBytes)));
+      // Nodes that join at the same time may each have found too few members.
+      if (request.kind === 'add' && !sharding.shards && (await decideSharding(this.#member, 0)).shards)
+        await refusing(() => this.#requestSharding());
       return this.#statusOf(asked.idIn(ring.topology) ?? 0);
     });
   }
@@ -203,12 +206,20 @@ export class GrowthApi {
     });
   }
 
-  async #shardFirst(): Promise<void> {
+  #decideSharding({ kind }: ChangeRequest): Promise<ShardingDecision> {
+    return kind === 'add' ? decideSharding(this.#member, 1) : Promise.resolve(NO_SHARDING);
+  }
+
+  #requestSharding(): Promise<void> {
     const requests = [{ db: GROWING_DATABASE, layout: 'sharded' }] as const;
-    await this.#agree((now) => (shardsOnGrowth(now) ? withLayoutRequests(now, requests) : undefined));
+    return this.#agree((now) => (shardsOnGrowth(now) ? withLayoutRequests(now, requests) : undefined));
+  }
+
+  async #shardFirst(): Promise<void> {
+    await this.#requestSharding();
     const deadlineMs = this.#clock.monotonicMs() + SHARDING_MS;
     const isSharded = (): boolean => layoutOf(this.#member.ring.topology, GROWING_DATABASE) === 'sharded';
-    while (!isSharded() && (await this.#waitsUntil(deadlineMs)));
+    while (!isSharded() && this.#member.layouts.absence === undefined && (await this.#waitsUntil(deadlineMs)));
   }
 
   #edit(id: number, change: (now: Topology, asker: Asker) => Topology | undefined): Promise<ChangeStatus | Refused> {

@@ -1,10 +1,12 @@
 /** Decides whether the addition of a node shards database 0 first, and shows that in the addition's plan. */
+import { LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import { type ChangePlan, planChange, type Stock } from '@torc/cluster/moves/change-plan';
 import { layoutOf, withLayout } from '@torc/cluster/topology/database-layout';
 import { layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { GROWING_DATABASE as DB, shardsOnGrowth } from '@torc/cluster/topology/shard-on-growth';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { shardingSafety } from '../databases/sharding-safety.ts';
+import { mayBreakPrograms } from '../databases/use-record.ts';
 import type { Member } from '../member.ts';
 import type { ChangeRequest } from './change-results.ts';
 
@@ -14,17 +16,31 @@ export interface ShardingDecision {
   readonly notes: readonly string[];
 }
 
+export const NO_SHARDING: ShardingDecision = { shards: false, notes: [] };
+
 const SHARDS = `database ${DB} is sharded first, so that it spreads over all nodes. Its transactions and scripts then need their keys in one hash slot. To keep it on one set of nodes, run torc db unshard ${DB} before this change`;
 
-export async function decideSharding(member: Member, request: ChangeRequest): Promise<ShardingDecision> {
-  if (request.kind !== 'add' || !outgrowsCopies(member.ring.topology)) return { shards: false, notes: [] };
-  const { isSafe, warnings } = await shardingSafety(member.node, DB);
-  const obstacle = shardsOnGrowth(member.ring.topology)
-    ? (member.layouts.absence ?? (isSafe ? undefined : 'sharding it may break its programs'))
-    : 'its layout is pinned';
+/** `added` is the number of members that the ring is about to gain. */
+export async function decideSharding(member: Member, added: number): Promise<ShardingDecision> {
+  if (!outgrowsCopies(member.ring.topology, added)) return NO_SHARDING;
+  const { warnings } = await shardingSafety(member.node, DB);
+  const obstacle = obstacleOf(member);
   if (obstacle === undefined) return { shards: true, notes: [SHARDS, ...warnings] };
   const stays = `database ${DB} stays unsharded, and gains nothing from the new node: ${obstacle}. You can shard it later with torc db shard ${DB}`;
   return { shards: false, notes: [stays, ...warnings] };
+}
+
+/** Whether the addition of another member may shard database 0. */
+export function nextMemberShards(topology: Topology): boolean {
+  return shardsOnGrowth(topology) && outgrowsCopies(topology, 1);
+}
+
+/** A member that is down is no obstacle. The change waits for it, and the leader then checks the uses again. */
+function obstacleOf({ node, peers, ring }: Member): string | undefined {
+  if (!shardsOnGrowth(ring.topology)) return 'its layout is pinned';
+  const old = ring.others.find((actor) => peers.isConnected(actor) && !peers.hasFeature(actor, LAYOUT_CHANGES));
+  if (old !== undefined) return `${ring.nameOf(old)} runs an older release`;
+  return mayBreakPrograms(node.uses.of(DB)) ? 'sharding it may break its programs' : undefined;
 }
 
 /** Like `planChange`, for the topology that the decision leads to. */
@@ -40,11 +56,11 @@ export function planAfter(
   return { ...plan, epoch: topology.epoch, shards: shards ? [DB] : [], warnings: [...notes, ...plan.warnings] };
 }
 
-/** Whether database 0 is unsharded, is not changing, and the ring would have more members than copies with another. */
-function outgrowsCopies(topology: Topology): boolean {
-  const staying = topology.members.filter(({ state }) => state !== 'leaving');
+/** Whether database 0 is unsharded and not changing, and the ring would have more members than copies. */
+function outgrowsCopies(topology: Topology, added: number): boolean {
+  const members = topology.members.filter(({ state }) => state !== 'leaving').length + added;
   const isChanging = layoutRequestsOf(topology).some(({ db }) => db === DB);
-  return layoutOf(topology, DB) === 'unsharded' && !isChanging && staying.length >= (topology.classes[0]?.copies ?? 0);
+  return layoutOf(topology, DB) === 'unsharded' && !isChanging && members > (topology.classes[0]?.copies ?? 0);
 }
 
 function countedAsSharded(stocks: ReadonlyMap<string, Stock>): Map<string, Stock> {

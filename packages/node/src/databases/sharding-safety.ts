@@ -1,5 +1,6 @@
 /** Decides from the record of uses (`use-record.ts`) whether a database may be sharded without an operator's order. */
 import type { TorcNode } from '../node.ts';
+import { mayBreakPrograms } from './use-record.ts';
 import { useWarnings } from './use-text.ts';
 
 export interface ShardingSafety {
@@ -15,5 +16,5 @@ export async function shardingSafety(node: TorcNode, db: number): Promise<Shardi
   const use = node.uses.of(db);
   const warnings = useWarnings(new Map([[db, use]]), node.wallMs());
   if (!isCurrent) warnings.push(`too few members have reported how database ${db} is used: try again when they are up`);
-  return { isSafe: isCurrent && use.verdict !== 'fails' && use.verdict !== 'unknown', warnings };
+  return { isSafe: isCurrent && !mayBreakPrograms(use), warnings };
 }

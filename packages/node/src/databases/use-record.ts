@@ -178,3 +178,8 @@ export class UseRecord implements DocumentReplica {
 function useOf(entry: UseEntry | undefined): Use | null {
   return entry === undefined ? null : { atMs: entry.atMs, example: entry.example };
 }
+
+/** Whether a recorded command would fail if the database were sharded, or the record may be incomplete. */
+export function mayBreakPrograms({ verdict }: DatabaseUse): boolean {
+  return verdict === 'fails' || verdict === 'unknown';
+}

@@ -5,7 +5,7 @@
 import type { Disk } from '@torc/base/ports/disk';
 import { encodeTopology } from '@torc/cluster/topology/codec';
 import { AtomicFile } from './atomic-file.ts';
-import { HEARD_FILE, STARTS_FILE } from './cluster-files.ts';
+import { HEARD_FILE, STARTS_FILE, VOTE_FILE } from './cluster-files.ts';
 import type { Expected } from './enrol.ts';
 import { firstTopology } from './first-topology.ts';
 import { type DirectoryIdentity, readIdentity, writeIdentity } from './identity-file.ts';
@@ -27,6 +27,8 @@ export function unconfirmedIdentity(disk: Disk): DirectoryIdentity | undefined {
  */
 export async function enrolAgain(disk: Disk, identity: DirectoryIdentity, expected: Expected): Promise<void> {
   const { clusterId, members } = expected;
+  // The only listed member votes without meeting anyone. Its replicas are rebuilt, as after any lost disk.
+  new AtomicFile(disk, VOTE_FILE).remove();
   await replaceSmallFile(disk, TOPOLOGY_FILE, encodeTopology(firstTopology(clusterId, members, expected)));
   await writeIdentity(disk, { ...identity, clusterId });
 }

@@ -55,6 +55,8 @@ export interface Peering extends RingSettings {
   readonly address?: OwnAddress;
   /** The address of the existing node that was given with `--join`. */
   readonly seed?: MemberAddress;
+  /** The ring that this node's peers were found to run, from `TorcServer.needsRestart`. */
+  readonly foundClusterId?: string;
 }
 
 export function ownPlace({ members, node, address }: Peering, options: AddressOptions): OwnAddress {
@@ -162,7 +164,11 @@ export class PeerSide {
 
   #answer(from: string, line: string): string | undefined | Promise<string> {
     const question = parseQuestion(line);
-    if (question?.kind === 'roll-call') return this.#roll?.answer(from, question);
+    if (question?.kind === 'roll-call') {
+      // Only a running member sends its address. A new node sends none when it asks which ring is running.
+      if (question.address !== undefined) this.choice.noteRunning(question.clusterId);
+      return this.#roll?.answer(from, question);
+    }
     const changes = this.#serving?.changes;
     if (question?.kind !== 'join' || changes === undefined) return undefined;
     return joinReply((asker) => changes.admit(asker, question.freeBytes, question), question.member, from);

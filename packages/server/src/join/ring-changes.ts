@@ -9,6 +9,7 @@ import { LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import type { ChangeOptions, ChangeRequest, ChangeStatus, Refused } from '@torc/node/admin/change-results';
 import { LAYOUT_CHANGE_FORMAT } from '@torc/node/admin/database-api';
 import type { RingApi } from '@torc/node/admin/ring-api';
+import { nextMemberShards } from '@torc/node/admin/sharding-on-growth';
 import type { RingView } from '@torc/node/membership/ring-view';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { sharesPort } from './founding.ts';
@@ -130,8 +131,12 @@ export class RingChanges implements MemberChanges {
   }
 
   #tooOld({ node }: ListedMember, release: Release): Refused | undefined {
-    const { allowsCollections, formatNumber } = this.#parts.view.topology;
-    if (formatNumber >= LAYOUT_CHANGE_FORMAT && release.features?.includes(LAYOUT_CHANGES) !== true)
+    const { topology } = this.#parts.view;
+    const { allowsCollections, formatNumber } = topology;
+    if (
+      (formatNumber >= LAYOUT_CHANGE_FORMAT || nextMemberShards(topology)) &&
+      release.features?.includes(LAYOUT_CHANGES) !== true
+    )
       return { refused: 'invalid', message: `${node} runs an older release than this ring needs: upgrade it first` };
     return allowsCollections === true ? refusalOfRelease(node, release) : undefined;
   }

@@ -20,14 +20,15 @@ interface Listed extends RingSettings {
   readonly node: string;
   readonly members: readonly ListedMember[];
   readonly mayFound: boolean;
+  readonly foundClusterId?: string;
 }
 
 export class RingChoice {
   readonly #listed: Listed;
   readonly #dialer: PeerDialer;
   readonly #candidates: readonly LayoutCandidate[];
+  #watch: { readonly disk: Disk; onMistaken(clusterId: string): void } | undefined;
   #timer: Timer | undefined;
-  #isClosed = false;
 
   constructor(listed: Listed, dialer: PeerDialer) {
     this.#listed = listed;
@@ -41,29 +42,46 @@ export class RingChoice {
     const identity = revisable(disk);
     if (identity === undefined) return this.#expected(undefined);
     const alternatives = this.#alternativesTo(identity);
-    const interrupted = alternatives.find(({ clusterId }) => clusterId === readTopology(disk)?.clusterId);
-    const chosen = interrupted ?? (await this.#running(alternatives));
+    // The topology names another ring than the identity if an earlier start crashed while it enrolled again.
+    const isKnown = ({ clusterId }: LayoutCandidate): boolean =>
+      clusterId === this.#listed.foundClusterId || clusterId === readTopology(disk)?.clusterId;
+    const chosen = alternatives.findLast(isKnown) ?? (await this.#running(alternatives));
     if (chosen !== undefined) await enrolAgain(disk, identity, this.#expected(chosen));
     return this.#expected(chosen);
   }
 
-  /** Calls `onMistaken` once if the other members turn out to run another ring. A restart then joins that ring. */
-  watch(clock: Clock, disk: Disk, onMistaken: () => void): void {
-    const identity = revisable(disk);
-    const alternatives = identity === undefined ? [] : this.#alternativesTo(identity);
+  /** Calls `onMistaken` if the other members turn out to run another ring. A restart can then join that ring. */
+  watch(clock: Clock, disk: Disk, onMistaken: (clusterId: string) => void): void {
+    this.#watch = { disk, onMistaken };
+    if (this.#listed.members.length > 1) this.#pollLater(clock);
+  }
+
+  /** Call for each ring of which a member is known to be running. Members that joined later are not listed. */
+  noteRunning(clusterId: string): void {
+    const isAlternative = (candidate: LayoutCandidate): boolean => candidate.clusterId === clusterId;
+    if (this.#candidates.slice(1).some(isAlternative) && this.#openAlternatives().some(isAlternative))
+      this.#watch?.onMistaken(clusterId);
+  }
+
+  close(): void {
+    this.#watch = undefined;
+    this.#timer?.cancel();
+  }
+
+  #pollLater(clock: Clock): void {
+    const alternatives = this.#openAlternatives();
     if (alternatives.length === 0) return;
     const poll = async (): Promise<void> => {
       const running = await this.#running(alternatives);
-      if (this.#isClosed) return;
-      if (running !== undefined && revisable(disk) !== undefined) onMistaken();
-      else this.watch(clock, disk, onMistaken);
+      if (running !== undefined) this.noteRunning(running.clusterId);
+      this.#pollLater(clock);
     };
     this.#timer = clock.setTimer(POLL_MS, () => void poll());
   }
 
-  close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
+  #openAlternatives(): readonly LayoutCandidate[] {
+    const identity = this.#watch && revisable(this.#watch.disk);
+    return identity === undefined ? [] : this.#alternativesTo(identity);
   }
 
   #alternativesTo({ clusterId, node }: DirectoryIdentity): readonly LayoutCandidate[] {
