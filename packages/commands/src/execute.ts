@@ -115,8 +115,8 @@ function runPrepared(call: Call, command: Command, prepared: Prepared): Promise<
   const { result, failure, finish, pageLoads } = prepared;
   if (failure !== undefined) return failUnstarted(call, command, failure);
   if (finish !== undefined) {
-    // A long run that has read keys must not apply its writes in the middle of their flush.
-    return call.node.holds.barrierOf(call.db)?.waited.then(() => prepared) ?? finishLong(call, command, finish);
+    // A long run must not apply its writes in the middle of a flush. It may have used other databases than `call.db`.
+    return call.node.holds.barrierIn(call.partition)?.waited.then(() => prepared) ?? finishLong(call, command, finish);
   }
   if (prepared === RETRY_LONG) return waitForHolds(call, command, RETRY_LONG) ?? runLong(call, command, true);
   const wait = command.begin === undefined ? waitForHolds(call, command, RETRY) : undefined;

@@ -2,6 +2,7 @@
  * What KEYS, SCAN, RANDOMKEY, DBSIZE and FLUSHDB share (`docs/internals/databases.md`). Where one node runs all
  * commands of a database, they may be part of a transaction or script, and then work on its write set.
  */
+import { asciiBytes } from '@torc/base/bytes';
 import type { RequestOutcome } from '@torc/node/request';
 import { TransactionKeys } from '@torc/node/store/transaction-keys';
 import { EngineKey } from '@torc/storage/key';
@@ -18,7 +19,7 @@ import { isError, lineOf } from '../routing/reply-parts.ts';
 import { sendAll } from '../routing/send.ts';
 import { hasOneLeader, isUnshardedDatabase, unroutable } from '../routing/shared-arc.ts';
 import { runSteps, type Steps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { OK_REPLY, type Row } from '../table/row.ts';
 
 const NO_NAME = new Uint8Array(0);
 
@@ -92,6 +93,8 @@ export function askLeader(
 
 function finalReply(outcome: RequestOutcome): Uint8Array | undefined {
   if (outcome.outcome === 'rejected') return undefined;
+  // Only FLUSHDB is logged, together with its last batch of deletes.
+  if (outcome.outcome === 'done') return asciiBytes(OK_REPLY);
   const reply = outcomeReply(outcome);
   return isError(reply) && LEADER_CANNOT_RUN.test(lineOf(reply)) ? undefined : reply;
 }

@@ -114,6 +114,8 @@ export class ForwardedRunner implements CommandRunner {
     const isAdmitted = command !== undefined && this.#admits(partition, command);
     // What this node has prepared as the leader is not valid for a run on copies of the records.
     const prepared = keyspace === node.keyspace ? this.#prepared.get(body) : undefined;
+    // A result is used once. A retry may have the same body, and the first attempt's writes may have been rolled back.
+    if (prepared !== undefined) this.#prepared.delete(body);
     const waiting = isAdmitted ? execute(call, command, prepared) : undefined;
     if (waiting !== undefined) return this.#remember(body, waiting);
     if (isAdmitted && this.#kind === FIRST_TAKE) appendResolved(call, command);

@@ -35,6 +35,8 @@ import type { WatchedKey } from '../transaction.ts';
 
 const NOT_PUBLISHED = 'ERR the message was not sent, because a part of the transaction failed or may have failed';
 
+const NO_SINGLE_LEADER = `${EXEC_ABORT}ERR a queued command uses all keys of a database that has since been sharded, or a member runs an earlier release`;
+
 /** A command of the transaction that is forwarded to the leaders of its keys. */
 interface Step extends QueuedCall {
   /**
@@ -83,6 +85,7 @@ class ForwardedExec {
   }
 
   start(): void {
+    if (this.#queue.some(lacksLeader)) return this.#settle(answerError(NO_SINGLE_LEADER));
     const steps = this.#steps;
     const place = new SharedArc(this.#ringHost.leaders);
     for (const { key } of this.#watched) place.take(key.bucket, key.position);
@@ -192,6 +195,11 @@ class ForwardedExec {
 
 function runsAtLeader({ call, command }: QueuedCall): boolean {
   return command.coversDatabase === true ? hasOneLeader(call, call.db) : isForwarded(call, command);
+}
+
+/** Whether the command could be queued only because its database had one leader, and that is no longer true. */
+function lacksLeader({ call, command }: QueuedCall): boolean {
+  return command.coversDatabase === true && command.begin !== undefined && !hasOneLeader(call, call.db);
 }
 
 /** Groups the commands by hash range, keeping the order of the queue. */

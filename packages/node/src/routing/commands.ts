@@ -504,9 +504,11 @@ export class Commands {
   #passOn(ended: RoutedRequest, next: RoutedRequest, { outcome }: RequestOutcome): void {
     const afterHint = ended.weak === undefined ? ended.afterHint : this.#parts.hints().serial;
     next.afterHint = Math.max(next.afterHint, afterHint);
-    if (next.earlyOutcome !== undefined || (outcome !== 'answered' && outcome !== 'done')) return;
+    const hasSucceeded = outcome === 'answered' || outcome === 'done';
+    // After a failure, the successor gets more time only if it may still be served without a leader.
+    if (next.earlyOutcome !== undefined || !(hasSucceeded || next.mayBeWeak)) return;
     next.deadlineMs = Math.max(next.deadlineMs, this.#parts.clock.monotonicMs() + next.timeoutMs);
-    if (ended.weak === undefined) next.receivedMs = this.#silence.awakeMs;
+    if (hasSucceeded && ended.weak === undefined) next.receivedMs = this.#silence.awakeMs;
   }
 
   #report(request: RoutedRequest, outcome: RequestOutcome): void {

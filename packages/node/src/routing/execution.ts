@@ -16,6 +16,7 @@
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
+import type { RequestId } from '@torc/cluster/replication/messages';
 import { requestIdText } from '@torc/cluster/replication/request-log';
 import type { Leadership } from '@torc/cluster/leadership';
 import { isConfirmed, isMet, type Quorum } from '@torc/cluster/quorum/demand';
@@ -74,6 +75,8 @@ const KEEP_FINISHED_MS = 2000;
 
 export class Execution {
   readonly expiredDeletes: ExpiredDeletes;
+  /** The request whose command is being executed at this moment. */
+  runningRequest: RequestId | undefined = undefined;
   readonly #parts: ExecutionParts;
   /**
    * Requests that are waiting for replication, keyed by the token with which the protocol will report their outcome.
@@ -188,11 +191,17 @@ export class Execution {
     return isAccepted ? 'done' : 'refused';
   }
 
-  /** Runs `work` and replicates its writes, without waiting for their commit. Returns false if it is not the leader. */
-  writeAside(partition: number, work: () => void): boolean {
+  /**
+   * Runs `work` and replicates its writes, without waiting for their commit. Returns false if it is not the leader.
+   * `completes` is a suspended request whose last writes these are. It is logged with them, and does not run again.
+   */
+  writeAside(partition: number, work: () => void, completes?: RequestId): boolean {
     if (this.#parts.leadership()?.canRun(partition) !== true || !this.#parts.routes.hasMajority(partition))
       return false;
-    return this.#write(partition, work) !== undefined;
+    const suspended = completes && this.#loading.get(requestIdText(completes));
+    // Extend the time limit, because a request that is returned as late is sent again as if it had not run.
+    if (suspended !== undefined) this.#report(suspended, this.#parts.node.ports.clock.monotonicMs());
+    return this.#write(partition, work, completes) !== undefined;
   }
 
   /** Call when the append that this command was waiting for is committed. */
@@ -247,7 +256,9 @@ export class Execution {
     const { body, partition } = request;
     node.recordStore.announceBusy(body.length);
     copies.begin(request.firstSent);
+    this.runningRequest = request;
     const result = body.length === 0 ? undefined : this.#parts.runner().run(body, partition, nowMs);
+    this.runningRequest = undefined;
     const { expired } = node.recordStore.running;
     const changes = copies.written();
     if (result instanceof Promise) {
@@ -338,7 +349,7 @@ export class Execution {
   }
 
   /** See `ReplicatedWrite`. */
-  #write(partition: number, work: () => void): number | undefined {
+  #write(partition: number, work: () => void, id?: RequestId): number | undefined {
     const { copies, appends } = this.#parts;
     const leadership = this.#parts.leadership();
     if (leadership?.canRun(partition) !== true) return undefined;
@@ -350,7 +361,7 @@ export class Execution {
     } finally {
       const changes = copies.written();
       if (changes !== undefined) {
-        number = leadership.wrote(partition, changes);
+        number = leadership.wrote(partition, changes, id);
         appends.wrote(copies.batch, number);
       }
     }

@@ -12,6 +12,7 @@ import { ByteRange } from '@torc/base/byte-range';
 import { PIPELINES, SCRIPTS } from '@torc/base/ports/transport';
 import type { Leadership } from '@torc/cluster/leadership';
 import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
+import type { RequestId } from '@torc/cluster/replication/messages';
 import type { Notice } from '@torc/cluster/replication/outbox';
 import { isArc } from '@torc/cluster/ring/doubling';
 import type { EngineKey } from '@torc/storage/key';
@@ -246,8 +247,13 @@ export class Router implements LeaderApi, ReplicationObserver {
   }
 
   /** See `Execution.writeAside`. */
-  writeAside(partition: number, work: () => void): boolean {
-    return this.#execution.writeAside(partition, work);
+  writeAside(partition: number, work: () => void, completes?: RequestId): boolean {
+    return this.#execution.writeAside(partition, work, completes);
+  }
+
+  /** See `Execution.runningRequest`. */
+  get runningRequest(): RequestId | undefined {
+    return this.#execution.runningRequest;
   }
 
   onActivity(peer: number): void {

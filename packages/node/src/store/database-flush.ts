@@ -29,8 +29,11 @@ type Parts = Pick<NodeParts, 'clock' | 'engine' | 'expirer' | 'holds' | 'ports' 
 export interface FlushHost {
   /** The partition that this node leads. Undefined on a standalone node. */
   readonly partition: number | undefined;
-  /** Runs `work` and replicates its writes. Returns false if this node may no longer write to the database. */
-  write(db: number, work: () => void): boolean;
+  /**
+   * Runs `work` and replicates its writes. Returns false if this node may no longer write to the database. `isLast`
+   * says that these writes complete the flush.
+   */
+  write(db: number, work: () => void, isLast: boolean): boolean;
   /** The number of the last committed batch of the commit log. */
   agreedBatch(): number;
 }
@@ -47,10 +50,9 @@ export class DatabaseFlush {
   constructor(parts: Parts, host: FlushHost, databases: readonly number[]) {
     this.#parts = parts;
     this.#host = host;
-    this.#databases = databases;
-    // An empty database may have many tombstones to pass, but has nothing to hide.
-    const filled = databases.filter((db) => parts.engine.valueCount(db) > 0);
-    this.#barrier = parts.holds.openBarrier(host.partition, filled);
+    // An empty database is skipped, so its commands need not wait. The count omits siblings behind a tombstone.
+    this.#databases = databases.filter((db) => parts.engine.valueCount(db) > 0 || parts.recordStore.keepsSiblings(db));
+    this.#barrier = parts.holds.openBarrier(host.partition, this.#databases);
   }
 
   /**
@@ -82,24 +84,28 @@ export class DatabaseFlush {
         const { recordBytes, recordStart } = walk;
         if (winnerIsTombstone(recordBytes, recordStart) && siblingCount(recordBytes, recordStart) === 1) continue;
         const { bytes, start, end } = walk.key;
-        batch.push(new EngineKey().aim(db, bytes.slice(start, end), 0, end - start));
+        const key = new EngineKey().aim(db, bytes.slice(start, end), 0, end - start);
+        // A full batch is deleted only when another key follows, so that the last batch is not empty.
+        if (batch.length >= BATCH.keys || keyBytes >= BATCH.keyBytes) {
+          if (!(await this.#delete(db, batch, false))) return false;
+          [batch, keyBytes] = [[], 0];
+        }
+        batch.push(key);
         keyBytes += end - start;
-        if (batch.length < BATCH.keys && keyBytes < BATCH.keyBytes) continue;
-        if (!(await this.#delete(db, batch))) return false;
-        [batch, keyBytes] = [[], 0];
       }
-      return batch.length === 0 || (await this.#delete(db, batch));
+      return batch.length === 0 || (await this.#delete(db, batch, db === this.#databases.at(-1)));
     } finally {
       snapshot.close();
     }
   }
 
-  async #delete(db: number, keys: readonly EngineKey[]): Promise<boolean> {
+  async #delete(db: number, keys: readonly EngineKey[], isLast: boolean): Promise<boolean> {
     const { engine } = this.#parts;
     await this.#waitForCommits();
     await engine.load(keys, new RecordView());
     if (this.#barrier.end !== undefined) return false;
-    if (!engine.withLoaded(() => this.#host.write(db, () => deleteKeys(this.#parts, keys)))) return false;
+    const work = (): void => deleteKeys(this.#parts, keys, isLast && this.#host.partition !== undefined);
+    if (!engine.withLoaded(() => this.#host.write(db, work, isLast))) return false;
     if (this.#host.partition !== undefined && engine.openBytes > 0) this.#uncommitted.push(engine.openBatch);
     return true;
   }
@@ -113,12 +119,13 @@ export class DatabaseFlush {
   }
 }
 
-function deleteKeys({ clock, expirer, recordStore }: Parts, keys: readonly EngineKey[]): void {
+/** With `mustWrite`, there is a log entry to carry the request id even if all the keys are already gone. */
+function deleteKeys({ clock, expirer, recordStore }: Parts, keys: readonly EngineKey[], mustWrite: boolean): void {
   const view = new ReadView();
   const next = new NextVersion();
   recordStore.prepare();
   for (const key of keys) {
-    if (recordStore.read(key, view)) recordStore.write(key, next.deletion());
+    if (recordStore.read(key, view) || (mustWrite && key === keys[0])) recordStore.write(key, next.deletion());
     // Delete an expired value too, because it counts in DBSIZE until it is deleted.
     else expirer.expire(key, clock.wallMs());
   }

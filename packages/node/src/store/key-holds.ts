@@ -90,6 +90,11 @@ export class KeyHolds {
     return this.all.find((hold) => hold.isBarrier && hold.coversPosition(db, 0));
   }
 
+  /** Returns a barrier in the partition, or any barrier on a standalone node. */
+  barrierIn(partition: number): Hold | undefined {
+    return this.all.find((hold) => hold.isBarrier && (hold.partition === undefined || hold.partition === partition));
+  }
+
   /** Returns the holds that a write to this key would end. */
   on(key: EngineKey): Hold[] {
     return this.all.filter((hold) => hold.covers(key));

@@ -234,12 +234,16 @@ export class RecordStore {
     return expiresAtMs !== 0 && expiresAtMs <= this.#clock.wallMs();
   }
 
+  keepsSiblings(bucket: number): boolean {
+    return this.#siblingBuckets.has(bucket);
+  }
+
   /**
    * Returns the record's live values, newest first. The database's conflict rule decides whether these include
    * concurrent values (siblings) or only the latest.
    */
   live(bucket: number, record: TorcRecord | undefined): readonly Sibling[] {
-    const rule = this.#siblingBuckets.has(bucket) ? 'siblings' : 'latest';
+    const rule = this.keepsSiblings(bucket) ? 'siblings' : 'latest';
     return record === undefined ? [] : liveSiblings(record, rule, this.#clock.wallMs());
   }
 

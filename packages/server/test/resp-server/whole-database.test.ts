@@ -137,3 +137,28 @@ test("a transaction and a script list only the user's keys", async () => {
   );
   assert.equal(replies.at(-1), '[[k7], k7, [0, [k7]]]');
 });
+
+test('a long transaction is not applied during the flush of a database that it selects', async () => {
+  const world = await filled(1, MODES['in slices']);
+  const { engine, holds } = world.node;
+  const writer = new PlainClient(world);
+  writer.send('MULTI', 'SELECT 1', `MSET ${Array.from({ length: 5000 }, (_, n) => `k${n} v`).join(' ')}`, 'EXEC');
+  assert.ok(await world.scheduler.runUntil(() => holds.any, 1000));
+  const barrier = holds.openBarrier(undefined, [1]);
+  await world.scheduler.runFor(5000);
+  assert.equal(engine.valueCount(1), 0);
+  barrier.close('released');
+  assert.ok(await world.scheduler.runUntil(() => engine.valueCount(1) === 5000, 10_000));
+});
+
+test('FLUSHALL keeps a key that is written meanwhile to a database that was empty', async () => {
+  const world = await filled(5000);
+  const [flusher, writer] = [new PlainClient(world), new PlainClient(world)];
+  flusher.send('FLUSHALL');
+  assert.ok(await world.scheduler.runUntil(() => world.node.engine.valueCount(0) < 5000, 1000));
+  writer.send('SELECT 1', 'SET new 1');
+  assert.ok(await world.scheduler.runUntil(() => world.node.engine.valueCount(1) === 1, 1000));
+  assert.ok(world.node.engine.valueCount(0) > 0);
+  assert.ok(await world.scheduler.runUntil(() => flusher.replies.length === 1, 10_000));
+  assert.deepEqual(await ask(world, 'DBSIZE', 'SELECT 1', 'GET new'), ['0', 'OK', '1']);
+});

@@ -230,3 +230,13 @@ test('the deadline of a command starts anew when the one before it succeeds', as
   );
   assert.ok(ring.world.scheduler.nowMs() - beganMs >= 30 * 200);
 });
+
+test('commands behind one that times out without a majority are still served without a leader', async () => {
+  const ring = await Ring.start(UNSHARDED_DB);
+  await ring.ask('SET a old');
+  await ring.world.pass(100);
+  ring.world.network.isolate([ring.follower.host]);
+  const [counted, ...rest] = await ring.ask('INCR c', 'GET a', 'SET b 1');
+  assert.match(counted ?? '', /UNKNOWN/);
+  assert.deepEqual(rest, ['old', 'OK']);
+});

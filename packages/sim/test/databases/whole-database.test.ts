@@ -1,6 +1,8 @@
 /** Commands on all keys of an unsharded database, on a ring. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { RingApi } from '@torc/node/admin/ring-api';
+import { commandBytes } from '@torc/wire/resp/command-bytes';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { ask, send, SHARDED, textOf, twoLayouts, UNSHARDED } from './two-layouts.ts';
@@ -95,4 +97,33 @@ test('DBSIZE answers BUSY during a long script, instead of scanning across its c
   send(a1, UNSHARDED, [['EVAL', "while true do redis.call('GET', 'a') end", '0']]);
   await world.pass(100);
   assert.match((await ask(world, a2, UNSHARDED, 'DBSIZE')).join(), /^BUSY/);
+});
+
+test('EXEC is aborted if a queued FLUSHDB can no longer run at the leader', async (t) => {
+  const world = await twoLayouts();
+  const [a1] = world.members as [SimMember];
+  await ask(world, a1, UNSHARDED, 'SET old 1');
+  const client = send(a1, UNSHARDED, ['MULTI', 'FLUSHDB', 'SET new 1']);
+  assert.ok(await world.scheduler.runUntil(() => client.received.length === 4, 1000));
+  const outdated = t.mock.method(RingApi.prototype, 'memberWithout', () => 'a2');
+  client.send(commandBytes(['EXEC']));
+  assert.ok(await world.scheduler.runUntil(() => client.received.length === 5, 10_000));
+  outdated.mock.restore();
+  assert.match(textOf(client.received[4] ?? null), /^EXECABORT/);
+  assert.deepEqual(await ask(world, a1, UNSHARDED, 'KEYS *'), ['[old]']);
+});
+
+test('a FLUSHDB whose reply is lost with its leader does not delete later writes', async () => {
+  const { world, leader, follower } = await filled();
+  const third = world.members.find((one) => one !== leader && one !== follower) as SimMember;
+  const flusher = send(follower, UNSHARDED, ['FLUSHDB']);
+  assert.ok(await world.scheduler.runUntil(() => storedBy(leader) < KEY_COUNT, 5000));
+  world.network.cutOneWay([leader.host], [follower.host]);
+  assert.deepEqual(await ask(world, third, UNSHARDED, 'SET later 1', 'DBSIZE'), ['OK', '1']);
+  assert.equal(flusher.received.length, 1);
+  leader.crash('process');
+  world.network.reset([leader.host]);
+  assert.ok(await world.scheduler.runUntil(() => flusher.received.length > 1, 10_000));
+  assert.deepEqual(flusher.received.slice(1), ['OK']);
+  assert.deepEqual(await ask(world, third, UNSHARDED, 'KEYS *'), ['[later]']);
 });

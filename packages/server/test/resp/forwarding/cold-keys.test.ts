@@ -71,3 +71,12 @@ test('a body that this version does not know is answered, and does nothing', asy
     new RegExp(`^:${valueOf(1).length}\r`),
   );
 });
+
+test('a FLUSHDB that is retried with the same body does not reuse its earlier result', async () => {
+  const world = await coldWorld();
+  const flush = commandBody(words('FLUSHDB'), 0, 2);
+  await carry(world, flush);
+  await carry(world, commandBody(words('SET restored v'), 0, 2));
+  assert.equal((await carry(world, flush)).reply, '+OK\r\n');
+  assert.equal(world.node.engine.valueCount(0), 0);
+});
