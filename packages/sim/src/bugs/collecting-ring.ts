@@ -92,6 +92,8 @@ class CollectingRun {
   async #crash(): Promise<void> {
     const { random, world } = this.#ring;
     await this.#fill('old', 3 * ELEMENTS);
+    // The list fills the simulator's small memtables, and a push would be rejected until they are flushed.
+    await world.pass(REST_MS);
     const leader = this.#leader();
     await this.#ask(['DEL', KEY], ['RPUSH', KEY, ...elementsOf('last', 200)]);
     await world.pass(random.pick([0, 80 + random.below(25)]));
