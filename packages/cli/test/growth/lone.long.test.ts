@@ -23,7 +23,10 @@ test('it keeps its data, its connections and its command line', { timeout: 480_0
   t.after(() => load.stop());
 
   const n2 = await ring.standby('n2');
-  assert.match((await ring.run(`torc add 127.0.0.1:${n2.port} --dry-run`)).text, /256 replicas[^]*CROSSSLOT/);
+  assert.match(
+    (await ring.run(`torc add 127.0.0.1:${n2.port} --dry-run`)).text,
+    /272 replicas[^]*Every database stays unsharded/,
+  );
   assert.match((await ring.run('torc remove n2 --yes', 1)).err, /this is a standalone node/);
   assert.match((await ring.run(`torc add 127.0.0.1:${lone.port} --yes`, 1)).err, /is not in standby mode.*--standby/);
   assert.equal((await statusOf(lone.process)).ring, undefined);

@@ -20,7 +20,8 @@ const KEYS = 200;
 const OVER_SLOTS: ReadonlySet<string> = new Set(['bitop', 'copy', 'msetnx', 'rename', 'renamenx']);
 
 /** Commands whose replies depend on the number of nodes or on the receiving node. They are only checked for errors. */
-const ABOUT_NODES = /^(cluster\|(info|nodes|shards|slots)|torc\.(explain|put|resolve|siblings)|wait)$/;
+const ABOUT_NODES =
+  /^(cluster\|(info|nodes|shards|slots)|sentinel\|(ckquorum|replicas|sentinels|slaves)|torc\.(explain|put|resolve|siblings|slots)|wait)$/;
 
 /** Matches the duration that redis-cli prints after a reply that took half a second or more. */
 const TIME_TAKEN = /^\(\d+\.\d+s\)\n?/gm;
