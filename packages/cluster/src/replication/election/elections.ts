@@ -226,7 +226,7 @@ export class Elections {
     if (replica === undefined) return;
     const { role } = replica;
     if (isPreVote) {
-      const preVote = pendingPreVote(replica);
+      const preVote = this.#context.flaws.leaseIgnored ? replica.preVote : pendingPreVote(replica);
       if (preVote === undefined || compareTerms(preVote.term, term) !== 0) return;
       preVote.votes.add(from);
       if (preVote.votes.size < replica.votesNeeded) return;
