@@ -176,7 +176,7 @@ function growth(policy: Policy, memory: Memory, seen: Observation): Decision {
   return paused(memory, grow.pauseMs, text) ?? { action: 'add', reason: 'high', text };
 }
 
-/** Returns the unsharded database that would keep a signal high however many nodes were added. */
+/** Returns the unsharded database, if any, whose load alone keeps the signal high. More nodes cannot lower it. */
 function limitingDatabase(policy: Policy, { unsharded = [] }: Observation, signal: Signal): UnshardedLoad | undefined {
   return unsharded.find(({ accesses, disk }) =>
     signal === 'disk' ? disk > (policy.grow.thresholds.disk ?? Infinity) : accesses >= policy.hotPartition,

@@ -14,7 +14,7 @@ import { FIRST_SCRIPT_KEY, hasSeveralKeys, keyArguments, MAX_LEADING_KEYS, onlyK
 import type { Transaction } from '../transaction.ts';
 import { isUnshardedDatabase } from './shared-arc.ts';
 
-/** An example shows this much of each key. */
+/** Keys are truncated to this length in a recorded example. */
 const SHOWN_KEY_BYTES = 40;
 
 interface RunningScript {

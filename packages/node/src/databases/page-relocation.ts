@@ -28,7 +28,7 @@ import { relocateCollection, type RelocationParts } from './relocate-collection.
 /** Owner pages read in one step. */
 const STEP_OWNERS = 64;
 
-/** The delay before another attempt on the same collection. */
+/** Interval between attempts to copy a collection, and between checks for earlier long runs to end. */
 const RETRY_MS = 100;
 
 /** The delay before a pass that has failed starts again. */

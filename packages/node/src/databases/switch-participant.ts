@@ -124,7 +124,7 @@ export class SwitchParticipant {
     let isBehind = false;
     for (const partition of partitions.involvedIn(change)) {
       const replicas = partitions.replicasOf(partition);
-      // After the switch, the deletion would no longer cover the database.
+      // A dropped replica is deleted by key range. After the switch, its ranges would omit this database's records.
       if (leaders.copies.isDropping(partition)) return reportOf('is deleting replicas that have moved');
       if (!replicas.includes(ring.actor)) continue;
       if (maintenance.stateOf(partition) !== 'whole' || leaders.recovery.damage.has(partition))

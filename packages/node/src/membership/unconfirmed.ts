@@ -1,6 +1,7 @@
 /**
  * A directory is *unconfirmed* from its enrolment until its node first exchanges a greeting with another member. Until
- * then the node has neither voted nor stored a replica, so it can still enrol in another ring of the same members.
+ * then it can still enrol in another ring of the same members. A node with listed peers has neither voted nor stored a
+ * replica by then. The only listed member serves at once, and loses those writes if it enrols again.
  */
 import type { Disk } from '@torc/base/ports/disk';
 import { encodeTopology } from '@torc/cluster/topology/codec';

@@ -54,7 +54,7 @@ export class ForwardedRequest implements RequestId, SentEnd {
    * - `logged`: it does not run again.
    */
   progress: 'stopped' | 'paused' | 'unchanged' | 'logged' = 'stopped';
-  /** The replies of the `unchanged` commands directly before this one in its chain. */
+  /** The replies of the pipelined commands that ran directly before this one and wrote nothing to the log. */
   unlogged: UnloggedReplies | undefined = undefined;
   what: EndKind = 'answered';
   reply: ByteRange = NO_RANGE;

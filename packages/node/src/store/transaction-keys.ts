@@ -93,7 +93,7 @@ export class TransactionKeys {
     }
   }
 
-  /** Returns `undefined` if the key has no value, or is among the added keys. */
+  /** Returns a stored key's type, or `undefined` if it has no value or is listed with the transaction's new keys. */
   #typeOf({ key, state, type }: StoredKey, onExpired: ListOptions['onExpired']): ValueType | undefined {
     if (state === 'deleted') return undefined;
     const isWritten = this.#keyspace.keyChanges?.writes.has(key) === true;

@@ -56,7 +56,7 @@ export class RingChoice {
     if (this.#listed.members.length > 1) this.#pollLater(clock);
   }
 
-  /** Call for each ring of which a member is known to be running. Members that joined later are not listed. */
+  /** Reports that a peer runs the ring with this id. If this node should be in that ring, `onMistaken` is called. */
   noteRunning(clusterId: string): void {
     const isAlternative = (candidate: LayoutCandidate): boolean => candidate.clusterId === clusterId;
     if (this.#candidates.slice(1).some(isAlternative) && this.#openAlternatives().some(isAlternative))

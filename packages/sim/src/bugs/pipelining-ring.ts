@@ -55,7 +55,7 @@ interface Trial {
 export function runPipeliningRing(options: PipeliningOptions): Promise<PipeliningResult> {
   const { seed, planted = [], lacks = [] } = options;
   const racks = ['r', 'r', 'r', 'r'].slice(seed % 2);
-  // Cruelty ends turns early, which keeps chains short.
+  // A high `cruelty` ends turns early and so splits pipelines. Half of the seeds use a low one, to test long batches.
   const cruelty = seed % 4 < 2 ? 0.01 : 0.1;
   const ring = smallRing(seed, 'pipelines', { planted, cruelty, racks, partitionBits: 1, ...TWO_LAYOUTS });
   Object.assign(ring.world.members[0] as SimMember, { lacks });
@@ -108,7 +108,7 @@ class PipeliningRun {
     await world.pass(HEAL_MS);
   }
 
-  /** The pipelines in database 0 expect only the order of a sharded database, which both layouts keep. */
+  /** Changes the layout of database 0 under load. Its pipelines are checked only for the order of each key. */
   async #changeLayouts(): Promise<void> {
     const { random, violations, world } = this.#ring;
     const load = { isOver: false, pauseMs: 100 };
