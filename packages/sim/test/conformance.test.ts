@@ -48,7 +48,7 @@ suite('executor', EXECUTOR_CASES, async () => {
 
 suite('disk', DISK_CASES, async () => diskBench({}));
 suite('disk with short writes', DISK_CASES, async () => diskBench({ faults: { shortWrites: 1 } }));
-suite('slow disk that writes back by itself', DISK_CASES, async () =>
+suite('slow disk with background write-back', DISK_CASES, async () =>
   diskBench({ faults: { writeBack: 0.5, shortWrites: 0.3, nowMs: 0.1, laterMs: [0, 50] } }),
 );
 suite('disk restored from an image', DISK_CASES, async () => {

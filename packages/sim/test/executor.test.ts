@@ -38,7 +38,7 @@ function makeWorld(seed: number, more: (disk: SimDisk) => Readonly<Record<string
   return { clock, disk, executor: new SimExecutor({ clock, random: random.fork('executor'), jobs }), steps };
 }
 
-test('two long jobs run step by step between each other, as the seed says', async () => {
+test('two long jobs interleave in an order that the seed determines', async () => {
   const orders = new Set<string>();
   for (let seed = 0; seed < 10; seed++) {
     const seen = await Promise.all(
@@ -59,7 +59,7 @@ test('two long jobs run step by step between each other, as the seed says', asyn
   );
 });
 
-test('close comes back when the longest job has ended', async () => {
+test('close resolves only after all running jobs have finished', async () => {
   const { clock, executor, steps } = makeWorld(1);
   for (const name of [1, 2, 3]) void executor.run('walk', Uint8Array.of(name));
   await clock.scheduler.runFor(6);
@@ -68,7 +68,7 @@ test('close comes back when the longest job has ended', async () => {
   assert.equal(steps.length, 15);
 });
 
-test('a killed clock stops a job where it stands', async () => {
+test('killing the clock stops a running job at its current step', async () => {
   const { clock, executor, steps } = makeWorld(1);
   const work = executor.run('walk', Uint8Array.of(1));
   await clock.scheduler.runUntil(() => steps.length === 2);
@@ -77,7 +77,7 @@ test('a killed clock stops a job where it stands', async () => {
   assert.deepEqual(steps, ['1.0', '1.1']);
 });
 
-test('an error of the disk inside a job arrives as a new one; a crash inside a job is no error of the job', async () => {
+test("a job's DiskError arrives as a copy, and a Crash is not wrapped in an ExecutorError", async () => {
   let thrown: unknown;
   const { clock, disk, executor } = makeWorld(1, (jobDisk) => ({
     open: () => {

@@ -9,7 +9,7 @@ function make(cruelty: number, planted: readonly PlantedBug[] = []): SimProbe {
   return new SimProbe({ random: new SimRandom(1), cruelty, planted });
 }
 
-test('branches are counted', () => {
+test('the probe counts how often each branch is reached', () => {
   const probe = make(0);
   for (const branch of ['a', 'b', 'a']) probe.reached(branch);
   assert.deepEqual(
@@ -21,7 +21,7 @@ test('branches are counted', () => {
   );
 });
 
-test('cruelty is a rate, by seed, and one choice does not shift another', () => {
+test('the probe forces rare paths at the given rate, with an independent random stream for each', () => {
   const answers = (probe: SimProbe, choice: string): boolean[] =>
     Array.from({ length: 400 }, () => probe.cruel(choice));
   const alone = answers(make(0.25), 'x');
@@ -34,7 +34,7 @@ test('cruelty is a rate, by seed, and one choice does not shift another', () => 
   assert.ok(!answers(make(1), 'x').includes(false));
 });
 
-test('it knows which bugs were asked for, and refuses one that does not exist', () => {
+test('the probe records which planted bugs were queried, and rejects an unknown bug name', () => {
   const probe = make(0, ['ack-before-sync']);
   assert.equal(probe.planted('ack-before-sync'), true);
   assert.equal(probe.planted('tail-not-rewritten'), false);

@@ -7,7 +7,7 @@ function first(random: SimRandom): number[] {
   return [random.uint32(), random.uint32(), random.uint32()];
 }
 
-test('known streams', () => {
+test('fixed seeds and fork labels always produce the same numbers', () => {
   assert.deepEqual(
     [first(new SimRandom(0)), first(new SimRandom('seed')), first(new SimRandom(7).fork('disk').fork('faults'))],
     [
@@ -18,7 +18,7 @@ test('known streams', () => {
   );
 });
 
-test('chance and pick', () => {
+test('chance honours the probabilities 0 and 1, and pick reaches every element or throws on none', () => {
   const random = new SimRandom(1);
   assert.equal(random.chance(0), false);
   assert.equal(random.chance(1), true);
@@ -26,7 +26,7 @@ test('chance and pick', () => {
   assert.throws(() => random.pick([]));
 });
 
-test('neighbouring seeds have nothing in common', () => {
+test('consecutive seeds produce different numbers', () => {
   const seen = new Set<number>();
   for (let seed = 0; seed < 1000; seed++) for (const word of first(new SimRandom(seed))) seen.add(word);
   assert.ok(seen.size >= 2998, String(seen.size));

@@ -5,7 +5,7 @@ import { SimClock } from '../src/clock.ts';
 import { Scheduler, Stuck } from '../src/scheduler.ts';
 import { SimRandom } from '../src/random.ts';
 
-test('events run in order of time, then of their making', async () => {
+test('events run in order of due time, and then in order of creation', async () => {
   const scheduler = new Scheduler();
   const random = new SimRandom(1);
   const made: [due: number, made: number][] = [];
@@ -36,7 +36,7 @@ test('all continuations of an event run before the next event, however long thei
   assert.deepEqual(log, ['chain', 'next']);
 });
 
-test('a turn is what was due when it began; its end comes before what was made meanwhile', async () => {
+test('turn-end callbacks run after the events that were due, and before events created in the turn', async () => {
   const scheduler = new Scheduler();
   const log: string[] = [];
   scheduler.at(1, () => {
@@ -49,7 +49,7 @@ test('a turn is what was due when it began; its end comes before what was made m
   assert.deepEqual(log, ['a', 'b', 'end', 'made in the turn']);
 });
 
-test('an error escapes, and the next run goes on where it stopped', async () => {
+test('an exception in an event propagates, and the next run continues with the remaining events', async () => {
   const scheduler = new Scheduler();
   const log: string[] = [];
   scheduler.at(1, () => {
@@ -62,7 +62,7 @@ test('an error escapes, and the next run goes on where it stopped', async () => 
   assert.deepEqual(log, ['same turn', 'later']);
 });
 
-test('settle: an outcome, an error, or stuck', async () => {
+test('settle returns the result of a promise, rethrows its error, or throws if no events are left', async () => {
   const scheduler = new Scheduler();
   const later = (ms: number): Promise<number> => new Promise((resolve) => scheduler.at(ms, () => resolve(ms)));
   assert.equal(await scheduler.settle(later(5).then((ms) => later(ms * 2))), 10);
@@ -70,7 +70,7 @@ test('settle: an outcome, an error, or stuck', async () => {
   await assert.rejects(scheduler.settle(new Promise(() => {})), Stuck);
 });
 
-test('two that would drive one world by turns are refused: the machine, and no seed, would say whose turn it is', async () => {
+test('a second concurrent call that runs the scheduler is rejected', async () => {
   const scheduler = new Scheduler();
   const happened: number[] = [];
   for (const ms of [1, 2, 3]) scheduler.at(ms, () => happened.push(ms));
@@ -81,7 +81,7 @@ test('two that would drive one world by turns are refused: the machine, and no s
   await scheduler.runFor(1);
 });
 
-test('runUntil stops at its condition or its limit, runFor at its time', async () => {
+test('runUntil stops at its condition or its time limit, and runFor after its duration', async () => {
   const scheduler = new Scheduler();
   let ticks = 0;
   const tick = (): void => {
@@ -98,7 +98,7 @@ test('runUntil stops at its condition or its limit, runFor at its time', async (
   await assert.rejects(scheduler.runUntilIdle(1000), Stuck);
 });
 
-test('a blocked node is late, and the rest of the world is not', async () => {
+test('blocking a clock delays its own timers, but not those of other clocks', async () => {
   const scheduler = new Scheduler();
   const slow = new SimClock(scheduler);
   const quick = new SimClock(scheduler);
@@ -112,7 +112,7 @@ test('a blocked node is late, and the rest of the world is not', async () => {
   assert.deepEqual(log, ['quick 10 lag 0', 'slow 50 lag 40']);
 });
 
-test('a wall clock jumps and drifts, and monotonic time does not care', async () => {
+test('jumps and drift of the wall clock do not affect monotonic time', async () => {
   const scheduler = new Scheduler();
   const clock = new SimClock(scheduler, { wallStartMs: 1_000_000, wallRate: 2 });
   await scheduler.runFor(100);
@@ -124,7 +124,7 @@ test('a wall clock jumps and drifts, and monotonic time does not care', async ()
   assert.equal(clock.monotonicMs(), 200);
 });
 
-test('a killed clock calls nobody back', async () => {
+test('a killed clock runs no timer or turn-end callback', async () => {
   const scheduler = new Scheduler();
   const clock = new SimClock(scheduler);
   const called: string[] = [];

@@ -1,5 +1,5 @@
 /**
- * Maps each planted bug to the check that detects it, its "catcher". A catcher is a run of the real code that must
+ * Maps each planted bug to the check that detects it. A detector is a run of the real code that must
  * report a violation with the bug enabled, and none without it.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';

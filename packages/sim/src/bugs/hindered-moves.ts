@@ -1,8 +1,7 @@
 /**
  * Tests replica moves that cannot finish. A member crashes, and its replicas start moving to other members. Meanwhile
  * the network is split so that only one member can reach all others. As a result, some of the new replicas cannot
- * receive their data, and some partitions have no leader. The checker in `placements.ts` verifies each step of the
- * moves.
+ * receive their data, and some partitions have no leader. `PlacementChecker` verifies each step of the moves.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { unhealed } from '../cluster/healed.ts';

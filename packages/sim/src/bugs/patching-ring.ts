@@ -1,10 +1,10 @@
 /**
- * Checks the replication of patches, on a ring with one hash and one list. Each story leads to a moment at which a
+ * Checks the replication of patches, on a ring with one hash and one list. Each scenario leads to a moment at which a
  * follower may lack the base of a patch. The run reports a violation if:
  *
  * 1. the replicas' heads and pages differ at the end, or a node does not restart;
  * 2. a command fails, for example because it reads a replica that has only a part of a collection;
- * 3. a patch does not apply, unless the story has made the follower differ.
+ * 3. a patch does not apply, unless the scenario has made the follower differ.
  */
 import { printableText } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';

@@ -5,31 +5,31 @@
  *
  * Terms:
  * - A "block" is a group of operations that must be adjacent (`linearizability-blocks.ts`).
- * - A "tenure" is a period in which the register holds one value.
+ * - A "period" is a span of time in which the register holds one value.
  * - The "end" of an operation is the time at which it returned.
  *
  * Consider an order of blocks. A failed CAS must be placed after all operations that ended before it started, and
  * before all operations that started after it ended. Place each one as early as possible. If that position is inside a
- * tenure of the value that it expected, the CAS has to wait until that tenure is over, and is called "open". This
- * happens if an operation of the tenure ended before the CAS started. Then:
+ * period of the value that it expected, the CAS has to wait until that period is over, and is called "open". This
+ * happens if an operation of the period ended before the CAS started. Then:
  *
- * 1. Every operation up to the one that ends the tenure must start before the CAS ends. This deadline is `leaveBy`, the
+ * 1. Every operation up to the one that ends the period must start before the CAS ends. This deadline is `leaveBy`, the
  *    earliest end among the open CASes.
- * 2. All open CASes are then placed in the next tenure. Operations that start after `leaveBy` must come later.
- *    `leaveBy` is therefore carried over as an end time in the next tenure, where it may open further CASes.
+ * 2. All open CASes are then placed in the next period. Operations that start after `leaveBy` must come later.
+ *    `leaveBy` is therefore carried over as an end time in the next period, where it may open further CASes.
  *
- * This one number, carried from each tenure to the next, captures every constraint that failed CASes put on the order.
+ * This one number, carried from each period to the next, captures every constraint that failed CASes put on the order.
  * The search never has to place a failed CAS explicitly.
  *
  * A failed CAS is discarded before the search if no order can violate it, and it opens no other CAS that would not be
  * open anyway. There are three such cases:
  *
- * - An operation that must follow the tenure ended before the CAS did. In every order, the tenure is then over in time.
+ * - An operation that must follow the period ended before the CAS did. In every order, the period is then over in time.
  *   That operation's end is also earlier than the end that the CAS would carry over, so the carried end opens nothing
  *   more.
  * - The CAS expected an absent register, and a value-writing block began before the CAS ended and had not ended when
  *   the CAS started. The register then held a value at some moment during the CAS, which explains the failure.
- * - No operation of the tenure can end before the CAS starts, and no end that early can be carried into the tenure.
+ * - No operation of the period can end before the CAS starts, and no end that early can be carried into the period.
  */
 import { groupBy } from '@torc/base/group-by';
 import { firstAbove, FirstEndsAfter, type Block, type Blocks, type Tenure } from './linearizability-blocks.ts';
@@ -90,7 +90,7 @@ class ConditionFilter {
    */
   readonly #arrivals: readonly { readonly start: number; readonly leastAfter: number }[];
   /**
-   * Information about each written value. `tenure` describes the period during which the register holds the value.
+   * Information about each written value. `period` is the time during which the register holds the value.
    * `leastAfter` is the earliest end time among the operations that must be linearized after that period.
    */
   readonly #tenures = new Map<string, { readonly tenure: Tenure; readonly leastAfter: number }>();

@@ -248,7 +248,7 @@ export class FaultRunner {
     if (this.#isHealed || hasFew || !members.includes(member)) return false;
     // Once a bit flip has been injected on one member's disk, do not inject data loss on any other member. The
     // simulator cannot tell when the corruption has been repaired, and a second loss before then could destroy a
-    // majority of the copies.
+    // majority of the replicas.
     if (this.#rotten !== undefined && this.#rotten !== member) return false;
     const others = members.filter((one) => one !== member);
     return others.every(({ member: other }) => {

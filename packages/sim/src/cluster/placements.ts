@@ -227,8 +227,8 @@ export class Placements {
 }
 
 /**
- * Checks that one topology update changes at most one replica of the partition, and keeps enough copies (rule 1 of the
- * file header). Returns the violation, if any. Copies are counted by host, so moving a replica between two members on
+ * Checks that one topology update changes at most one replica of the partition, and keeps enough replicas (rule 1 of
+ * the file header). Returns the violation, if any. They are counted by host, so moving a replica between two members on
  * the same host does not change the count.
  */
 function faultOfSize(topology: Topology, last: Placement, now: Placement, home: readonly number[]): string | undefined {

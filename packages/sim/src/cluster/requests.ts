@@ -17,7 +17,7 @@ export interface SimRequest extends BucketKey {
   readonly kind: 'read' | 'write' | 'swap' | 'compare-and-set' | 'increment';
   readonly level: Level;
   /**
-   * Whether this is a simple read or write. At a weak consistency level, such a request can be served without the
+   * Whether this is a simple read or write. At a level in `WEAK_LEVELS`, such a request can be served without the
    * partition's leader.
    */
   readonly isPlain: boolean;

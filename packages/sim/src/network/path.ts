@@ -1,7 +1,7 @@
 /**
  * One direction of the link between two hosts: its latency, its bandwidth and its faults.
  *
- * 1. A packet (a `Flight`) arrives after a random latency, so packets can be reordered. Each connection restores the
+ * 1. A packet arrives after a random latency, so packets can be reordered. Each connection restores the
  *    order in its `Pipe`.
  * 2. Connections share the link round-robin, one packet each, so a bulk transfer slows an urgent connection but never
  *    starves it.
@@ -47,7 +47,7 @@ export interface Flight {
   refused?(): void;
 }
 
-/** A connection that has data to send. Senders share the link round-robin, one packet (`Piece`) at a time. */
+/** A connection that has data to send. Senders share the link round-robin, one packet at a time. */
 export interface Sender {
   /** Dequeues the next packet of data, or returns `undefined` if none can be sent now. */
   takePiece(): Piece | undefined;

@@ -1,5 +1,5 @@
 /**
- * One direction of a simulated connection. It has a bounded send queue, sends the queued data in packets (`Piece`), and
+ * One direction of a simulated connection. It has a bounded send queue, sends the queued data in packets, and
  * reassembles them at the other end.
  *
  * 1. Packets are numbered. A packet that arrives early waits for its predecessors, so data is delivered in order.

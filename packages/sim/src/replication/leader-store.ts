@@ -1,4 +1,4 @@
-/** The storage of a simulated node, with a few keys per partition: `small-store.ts` or `engine-store.ts`. */
+/** The storage of a simulated node, with a few keys per partition: in memory, or on a storage engine. */
 import type { Changes, Copies } from '@torc/cluster/replication/changes';
 import type { StoredPartition } from '@torc/cluster/leadership';
 import type { Hint } from '@torc/cluster/replication/messages';

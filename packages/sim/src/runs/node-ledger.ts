@@ -1,5 +1,5 @@
 /**
- * The checkers of a node run: a ledger per key for durability, a history per key for causality, and a second replica
+ * The checkers of a node run: a durability checker and a causal history for each key, and a second replica
  * that receives records as a peer would.
  */
 import { asciiBytes } from '@torc/base/bytes';

@@ -2,7 +2,7 @@
  * Runs one node on a simulated disk through a script of writes, reads, restarts and faults, with crashes at chosen disk
  * operations. The node occasionally sends records to a simulated second replica.
  *
- * After every start, the run checks all of the node's keys (`key-ledger.ts`) and the second replica
+ * After every start, the run checks all of the node's keys (`KeyDurabilityChecker`) and the second replica
  * (`causal-history.ts`). It looks for lost writes, values that were never written or were rejected, wrong expiry,
  * duplicate write ids and causality violations.
  *

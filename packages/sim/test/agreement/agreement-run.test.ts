@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AgreementRun } from '../../src/agreement/agreement-run.ts';
 
-test('one document for each epoch, one leader for each term, nothing agreed is lost, and a majority goes on', async () => {
+test('under faults, each epoch has one topology, no agreed change is lost, and a majority makes progress', async () => {
   const reached = new Set<string>();
   for (let seed = 0; seed < 25; seed += 1) {
     const run = new AgreementRun(seed);

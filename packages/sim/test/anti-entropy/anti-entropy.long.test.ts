@@ -59,11 +59,11 @@ async function repair(ring: Ring): Promise<void> {
   assert.deepEqual(Object.values(await check(ring, 'verify')), ['equal', 'equal']);
 }
 
-test('a follower that returns under load gets what it lacks, and compares as equal', async () => {
+test('a follower that returns under load catches up by Merkle tree comparison and ends up equal', async () => {
   for (const seed of [1, 2]) assert.deepEqual(await runReturningFollower(seed, []), [], `seed ${seed}`);
 });
 
-test('a key that a follower lost is named, left alone by a verification, and brought back by a repair', async () => {
+test('verification reports a key that a follower lost but does not restore it, and repair restores it', async () => {
   const ring = await ringOf('follower lost');
   const { story, follower } = ring;
   tamper(story, follower, undefined);
@@ -80,7 +80,7 @@ function reported({ story }: Ring): Record<string, number>[] {
   return counts.filter((one) => Object.keys(one).length > 0);
 }
 
-test('a difference stays in the status until a repair has removed it', async () => {
+test('the ring status reports a diverged replica until it has been repaired', async () => {
   const ring = await ringOf('reported');
   tamper(ring.story, ring.follower, undefined);
   await check(ring, 'verify');
@@ -91,7 +91,7 @@ test('a difference stays in the status until a repair has removed it', async () 
   assertHeld(ring.story, ring.follower, 'a');
 });
 
-test('a difference stays in the status when another node takes over as leader', async () => {
+test('the ring status still reports a diverged replica after the leader has changed', async () => {
   const ring = await ringOf('reported across leaders');
   const { story, leader, follower } = ring;
   const next = story.replicas(KEY).find((id) => id !== leader && id !== follower) as string;
@@ -104,7 +104,7 @@ test('a difference stays in the status when another node takes over as leader', 
   assert.deepEqual(reported(ring), []);
 });
 
-test('a key that the leader lost comes back from a follower, and is not taken from it', async () => {
+test('repair restores a key that the leader lost, instead of deleting it from the followers', async () => {
   const ring = await ringOf('leader lost');
   tamper(ring.story, ring.leader, undefined);
   assert.deepEqual(Object.values(await check(ring, 'verify')), [`${KEY}: leader`, `${KEY}: leader`]);
@@ -113,7 +113,7 @@ test('a key that the leader lost comes back from a follower, and is not taken fr
 });
 
 for (const stale of ['leader', 'follower'] as const) {
-  test(`a delete that the ${stale} forgot is not undone by a repair`, async () => {
+  test(`repair does not resurrect a deleted key that is still stored on the ${stale}`, async () => {
     const ring = await ringOf(`stale ${stale}`);
     const { story } = ring;
     const { node } = story.node(ring[stale]);
@@ -126,7 +126,7 @@ for (const stale of ['leader', 'follower'] as const) {
   });
 }
 
-test('a follower that is outvoted does not bring back a key whose tombstone the others have forgotten', async () => {
+test('repair does not resurrect a key from one follower after the majority purged its tombstone', async () => {
   const ring = await ringOf('outvoted');
   const { story, follower } = ring;
   for (const id of story.replicas(KEY)) if (id !== follower) tamper(story, id, undefined);
@@ -135,7 +135,7 @@ test('a follower that is outvoted does not bring back a key whose tombstone the 
   for (const id of story.replicas(KEY)) assert.deepEqual(story.held(id, KEY), [], id);
 });
 
-test('a follower that is down, or whose block is damaged, is never called equal', async () => {
+test('verification reports unknown, not equal, for a follower that is down or has a corrupt block', async () => {
   const ring = await ringOf('unknown');
   const { story, follower } = ring;
   await damage(story, follower, rangeOfKey(KEY));
@@ -147,7 +147,7 @@ test('a follower that is down, or whose block is damaged, is never called equal'
   assert.equal((await check(ring, 'verify'))[follower], 'unknown');
 });
 
-test('a follower does not compare its partition', async () => {
+test('an anti-entropy check that is started on a follower compares nothing', async () => {
   const ring = await ringOf('follower');
   assert.deepEqual(await check({ ...ring, leader: ring.follower }, 'repair'), {});
 });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { runBlockingRing } from '../../src/bugs/blocking-ring.ts';
 
 for (let seed = 2; seed <= 12; seed += 1) {
-  test(`seed ${seed}`, async () => {
+  test(`blocking pops lose no element or wake-up in splits and failovers, seed ${seed}`, async () => {
     const { violations } = await runBlockingRing({ seed, faults: ['split', 'crash', 'cut', 'stop', 'crash'] });
     assert.deepEqual(violations, []);
   });

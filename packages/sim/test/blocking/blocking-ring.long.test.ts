@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runBlockingRing } from '../../src/bugs/blocking-ring.ts';
 
-test('no element is lost and no waiter is forgotten in failovers, hand-overs and splits', async () => {
+test('blocking pops lose no element or wake-up in failovers, leadership transfers and splits', async () => {
   const { violations, popped, unknown } = await runBlockingRing({ seed: 1, faults: ['crash', 'cut', 'stop', 'split'] });
   assert.deepEqual(violations, []);
   assert.equal(unknown, 0);

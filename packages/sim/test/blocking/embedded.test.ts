@@ -24,7 +24,7 @@ function shown(reply: Reply): string {
   return Array.isArray(reply) ? reply.map(shown).join(' ') : JSON.stringify(reply);
 }
 
-test('a call waits until a push, its timeout, its abort, or the end of the node', async () => {
+test('an embedded BLPOP waits until a push, its timeout, an abort or the shutdown of the node', async () => {
   const [scheduler, random] = [new Scheduler(), new SimRandom('embedded')];
   const clock = new SimClock(scheduler, { wallStartMs: 1_800_000_000_000 });
   const disk = new SimDisk({ clock, random: random.fork('disk') });

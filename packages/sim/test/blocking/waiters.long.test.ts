@@ -41,7 +41,7 @@ function shown(reply: Reply): string {
 
 const repliesOf = ({ received }: RawConnection): string => received.map(shown).join();
 
-test('waiters on different nodes are served in the order of their arrival, also after a failover', async () => {
+test('blocked clients on different nodes are served in order of arrival, also after a failover', async () => {
   const { story, leader, follower, outsider } = await startRing('order');
   const waiters: RawConnection[] = [];
   for (const id of [outsider, follower, outsider, follower]) waiters.push(await send(story, id, `BLPOP ${KEY} 0`));
@@ -52,7 +52,7 @@ test('waiters on different nodes are served in the order of their arrival, also 
   assert.deepEqual(waiters.map(repliesOf), ['jobs a', 'jobs b', 'jobs c', '']);
 });
 
-test('an element whose waiter does not take it goes to the next waiter', async () => {
+test('an element that is reserved for a stalled blocked client goes to the next blocked client', async () => {
   const { story, leader, follower, outsider } = await startRing('reserved');
   const stalled = await send(story, outsider, `BLPOP ${KEY} 0`);
   const next = await send(story, follower, `BLPOP ${KEY} 0`);
@@ -66,7 +66,7 @@ test('an element whose waiter does not take it goes to the next waiter', async (
   assert.equal(repliesOf(stalled), 'jobs b');
 });
 
-test('a waiter at a former leader takes nothing there, and follows its key', async () => {
+test('a client that is blocked at an isolated leader is served by the new leader after healing', async () => {
   const { story, leader, follower } = await startRing('former leader');
   const waiter = await send(story, leader, `BLPOP ${KEY} 0`);
   const cut = story.cutOff(leader);

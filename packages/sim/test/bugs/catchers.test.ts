@@ -7,7 +7,7 @@ import { catchAll } from '../../src/bugs/catchers.ts';
 const BUGS = 5;
 const MAX_RUNS = 100;
 
-test(`the first ${BUGS} planted bugs are caught within ${MAX_RUNS} runs, in their order`, async () => {
+test(`the first ${BUGS} planted bugs are each detected within ${MAX_RUNS} runs`, async () => {
   const caught: string[] = [];
   for await (const { bug, runs, verdict } of catchAll(PLANTED_BUGS, MAX_RUNS)) {
     assert.ok(runs > 0, `${bug}: ${verdict}`);
@@ -18,7 +18,7 @@ test(`the first ${BUGS} planted bugs are caught within ${MAX_RUNS} runs, in thei
   assert.deepEqual(caught, PLANTED_BUGS.slice(0, BUGS));
 });
 
-test('a bug that is not seen is told apart from one that is', async () => {
+test('with a budget of zero runs, every planted bug is reported as not detected', async () => {
   for await (const { runs, verdict } of catchAll(PLANTED_BUGS, 0)) {
     assert.equal(runs, 0);
     assert.match(verdict, /not detected/);

@@ -36,7 +36,7 @@ function verdict(received: readonly Dot[], shown: readonly Dot[]): readonly stri
   return history.violations;
 }
 
-test('a replica that shows exactly what nobody has superseded is good', () => {
+test('accepts a replica that has exactly the versions that no write has superseded', () => {
   assert.deepEqual(verdict([], []), []);
   assert.deepEqual(verdict([D1], [D1]), []);
   assert.deepEqual(verdict([D1, D2], [D2]), []);
@@ -44,27 +44,27 @@ test('a replica that shows exactly what nobody has superseded is good', () => {
   assert.deepEqual(verdict([D1, D2, D3, D4, D5], [D5]), []);
 });
 
-test('a sibling that nobody who wrote later had seen must not disappear', () => {
+test('reports a sibling that disappears although no later writer had seen it', () => {
   assert.deepEqual(verdict([D1, D2, D3, D4], [D3]), ['a replica lost 3@4, although no later writer had seen it']);
   assert.deepEqual(verdict([D1, D2, D3, D4], []).length, 2);
   assert.deepEqual(verdict([D1], []), ['a replica lost 1@1, although no later writer had seen it']);
 });
 
-test('a superseded version that is still shown beside its successor hides nothing', () => {
+test('accepts a replica that keeps a superseded version beside its successor', () => {
   assert.deepEqual(verdict([D1, D2], [D1, D2]), []);
 });
 
-test('a version that nobody wrote must not be shown', () => {
+test('reports a version that was never written', () => {
   assert.deepEqual(verdict([D1], [D1, dot(9, 9)]), ['a replica shows 9@9, which was never written']);
 });
 
-test('a dot that is given twice is a violation, whatever is shown', () => {
+test('reports a dot that is assigned to two writes', () => {
   const history = example();
   history.wrote(D3, seen());
   assert.deepEqual(history.violations, ['the dot 2@3 was assigned twice']);
 });
 
-test('who holds a version knows all that its writer had seen', () => {
+test('the causal closure of a version includes every write that its writer had seen', () => {
   const history = example();
   assert.deepEqual(history.closure([dotName(D3)]), seen(D3, D1, D2));
   assert.deepEqual(history.current(history.closure([dotName(D3), dotName(D4)])), seen(D3, D4));

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compareMoments, describeOperation, History } from '../../src/checkers/history.ts';
 
-test('what has no reply is unknown, and so is what says so', () => {
+test('an operation has the outcome unknown if it has no reply, or if its reply says unknown', () => {
   const history = new History();
   const first = history.invoke('a', 'k', { kind: 'write', value: '1' }, 5);
   const second = history.invoke('b', 'k', { kind: 'read' }, 5);
@@ -16,7 +16,7 @@ test('what has no reply is unknown, and so is what says so', () => {
   assert.equal(history.operations()[0]?.reply.outcome, 'unknown');
 });
 
-test('moments of one millisecond are in the order of their recording', () => {
+test('events within one millisecond are ordered as they were recorded', () => {
   const history = new History();
   const id = history.invoke('a', 'k', { kind: 'read' }, 5);
   history.reply(id, { outcome: 'applied' }, 5);
@@ -27,7 +27,7 @@ test('moments of one millisecond are in the order of their recording', () => {
   assert.ok(compareMoments(first.replied, second.invoked) < 0);
 });
 
-test('a second reply, a reply to nothing and time that goes back are mistakes of the caller', () => {
+test('the history throws on a second reply, a reply without an invocation, and time going backwards', () => {
   const history = new History();
   const id = history.invoke('a', 'k', { kind: 'read' }, 5);
   history.reply(id, { outcome: 'applied' }, 6);
@@ -36,7 +36,7 @@ test('a second reply, a reply to nothing and time that goes back are mistakes of
   assert.throws(() => history.invoke('a', 'k', { kind: 'read' }, 3), /go back/);
 });
 
-test('operations are told apart by key and described in one line', () => {
+test('operations are grouped by key, and each is formatted as one line', () => {
   const history = new History();
   const request = { kind: 'compare-and-set', expected: undefined, value: '1' } as const;
   history.reply(history.invoke('a', 'x', request, 1), { outcome: 'rejected', conditionFailed: true }, 2);

@@ -18,7 +18,7 @@ const shows = (stamp: number, answer = `v${stamp}`): { stamp: number; answer: st
 const showsDead = (stamp: number): { stamp: number; answer: undefined } => ({ stamp, answer: undefined });
 
 /**
- * Builds a ledger that records these write attempts, the acknowledgement of batches up to `durable`, and then a crash.
+ * Builds a checker that records these write attempts, the acknowledgement of batches up to `durable`, and then a crash.
  */
 function crashedAfter(attempts: readonly Attempt[], durable: number): KeyLedger {
   const ledger = new KeyLedger();
@@ -28,33 +28,33 @@ function crashedAfter(attempts: readonly Attempt[], durable: number): KeyLedger 
   return ledger;
 }
 
-describe('after a restart it is good', () => {
-  test('to show the acknowledged write, or one tried after it', () => {
+describe('after a restart, the durability checker accepts', () => {
+  test('the acknowledged write, or a write that was attempted after it', () => {
     for (const stamp of [1, 2]) {
       assert.equal(crashedAfter([value(1, 1), value(2, 2)], 1).settle(shows(stamp), NOW), undefined);
     }
   });
 
-  test('to show nothing where nothing was promised', () => {
+  test('an absent key if no write was acknowledged', () => {
     assert.equal(new KeyLedger().settle(undefined, NOW), undefined);
     assert.equal(crashedAfter([value(1, 1)], 0).settle(undefined, NOW), undefined);
   });
 
-  test('to show nothing after a deletion or an expiry, acknowledged or not', () => {
+  test('an absent key after a deletion or an expiry, acknowledged or not', () => {
     for (const durable of [1, 2]) {
       assert.equal(crashedAfter([value(1, 1), deletion(2, 2)], durable).settle(undefined, NOW), undefined);
       assert.equal(crashedAfter([value(1, 1), value(2, 2, NOW)], durable).settle(undefined, NOW), undefined);
     }
   });
 
-  test('to answer nothing from an expired version, now or later', () => {
+  test('an expired version that reads as absent, at or after its expiry time', () => {
     assert.equal(crashedAfter([value(1, 1, NOW)], 1).settle(showsDead(1), NOW), undefined);
     assert.equal(crashedAfter([value(1, 1, NOW)], 1).settle(showsDead(1), NOW + 1), undefined);
   });
 });
 
-describe('after a restart it is a violation', () => {
-  test('to have lost an acknowledged write: absent, or an older one in its place', () => {
+describe('after a restart, the durability checker reports', () => {
+  test('an acknowledged write that is missing or replaced by an older one', () => {
     assert.match(String(crashedAfter([value(1, 1)], 1).settle(undefined, NOW)), /absent, but write 0 .* was promised/);
     assert.match(
       String(crashedAfter([value(1, 1), value(2, 2)], 2).settle(shows(1), NOW)),
@@ -62,19 +62,19 @@ describe('after a restart it is a violation', () => {
     );
   });
 
-  test('to show what an acknowledged deletion removed', () => {
+  test('a value that an acknowledged deletion had removed', () => {
     assert.match(
       String(crashedAfter([value(1, 1), deletion(2, 2)], 2).settle(shows(1), NOW)),
       /but write 1 .* was promised/,
     );
   });
 
-  test('to show what nobody wrote: a stamp, or another value under a stamp', () => {
+  test('a stamp that was never written, or the wrong value for a stamp', () => {
     assert.match(String(crashedAfter([value(1, 1)], 1).settle(shows(7), NOW)), /stamp 7, which was never written/);
     assert.match(String(crashedAfter([value(1, 1)], 1).settle(shows(1, 'other'), NOW)), /answers other/);
   });
 
-  test('to show a write that was refused, though its batch number became durable with another', () => {
+  test('a rejected write, even if its batch number was reused and became durable', () => {
     const ledger = new KeyLedger();
     ledger.tried(value(1, 1));
     ledger.refused(1);
@@ -84,29 +84,29 @@ describe('after a restart it is a violation', () => {
     assert.match(String(ledger.settle(shows(1), NOW)), /refused or lost before/);
   });
 
-  test('to bring back what an earlier restart has shown to be lost', () => {
+  test('a write that reappears after an earlier restart had lost it', () => {
     const ledger = crashedAfter([value(1, 1), value(2, 2)], 1);
     assert.equal(ledger.settle(shows(1), NOW), undefined);
     ledger.crashed();
     assert.match(String(ledger.settle(shows(2), NOW)), /refused or lost before/);
   });
 
-  test('to take back what an earlier restart has shown', () => {
+  test('a write that disappears after it had survived an earlier restart', () => {
     const ledger = crashedAfter([value(1, 1), value(2, 2)], 1);
     assert.equal(ledger.settle(shows(2), NOW), undefined);
     ledger.crashed();
     assert.match(String(ledger.settle(shows(1), NOW)), /but write 1 .* was promised/);
   });
 
-  test('to answer a value before it has expired as absent, or after it has expired as live', () => {
+  test('a value that is absent before its expiry time, or readable after it', () => {
     assert.match(String(crashedAfter([value(1, 1, NOW + 1)], 1).settle(showsDead(1), NOW)), /answers undefined/);
     assert.match(String(crashedAfter([value(1, 1, NOW)], 1).settle(shows(1), NOW)), /answers v1/);
     assert.match(String(crashedAfter([value(1, 1, NOW + 1)], 1).settle(undefined, NOW)), /absent/);
   });
 });
 
-describe('a live read', () => {
-  test('must show the newest write that was not refused', () => {
+describe('the durability checker on a running node', () => {
+  test('requires a read to return the newest write that was not rejected', () => {
     const ledger = new KeyLedger();
     ledger.tried(value(1, 1));
     ledger.tried(value(2, 1));
@@ -118,7 +118,7 @@ describe('a live read', () => {
     assert.match(String(ledger.observe(shows(2), NOW, true)), /refused/);
   });
 
-  test('that was allowed to leave is a promise; one that was not is none', () => {
+  test('requires a write that was read to survive a crash only if the read was durable', () => {
     for (const durable of [true, false]) {
       const ledger = new KeyLedger();
       ledger.tried(value(1, 1));
@@ -129,15 +129,15 @@ describe('a live read', () => {
   });
 });
 
-test('what has expired once may have been forgotten, though the wall clock goes back', () => {
+test('the durability checker accepts a purged expired value even after the wall clock has moved back', () => {
   const ledger = crashedAfter([value(1, 1, NOW)], 1);
   assert.equal(ledger.settle(showsDead(1), NOW), undefined);
   ledger.crashed();
   assert.equal(ledger.settle(undefined, NOW - 500), undefined);
 });
 
-describe('a snapshot must show', () => {
-  test('what was promised, also by the latest time that anything was judged by', () => {
+describe('the durability checker for snapshots', () => {
+  test('requires the acknowledged write until it has expired, even if the wall clock then moves back', () => {
     const ledger = crashedAfter([value(1, 1, NOW)], 1);
     assert.deepEqual(ledger.promised(NOW - 1), { attempt: value(1, 1, NOW), mayBeForgotten: false });
     assert.equal(ledger.promised(NOW)?.mayBeForgotten, true);
@@ -145,7 +145,7 @@ describe('a snapshot must show', () => {
     assert.equal(ledger.promised(NOW - 1)?.mayBeForgotten, true);
   });
 
-  test('a deletion or nothing; and nothing that was not promised', () => {
+  test('does not require a tombstone or an unacknowledged write', () => {
     assert.equal(crashedAfter([deletion(1, 1)], 1).promised(NOW)?.mayBeForgotten, true);
     assert.equal(crashedAfter([value(1, 1)], 0).promised(NOW), undefined);
   });

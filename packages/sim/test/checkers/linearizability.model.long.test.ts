@@ -56,7 +56,7 @@ function otherReply({ id, request }: Operation, values: readonly (string | undef
   ]);
 }
 
-test(`it agrees with the definition on ${TINY_HISTORIES} tiny histories`, () => {
+test(`the checker agrees with a brute-force search on ${TINY_HISTORIES} tiny histories`, () => {
   const count = { legal: 0, illegal: 0 };
   for (let seed = 0; seed < TINY_HISTORIES; seed += 1) {
     const random = new SimRandom(seed);
@@ -79,7 +79,7 @@ const BUSY: Omit<RunOptions, 'weights'> = {
   latestEffectMs: 100,
 };
 
-test('an atomic register is always linearizable', () => {
+test('the checker accepts every history of a correct atomic register', () => {
   for (let seed = 0; seed < 30; seed += 1) {
     for (const [shape, weight] of SHAPES.entries()) {
       const { operations } = runRegister(new SimRandom(seed), { ...BUSY, weights: weight });
@@ -107,13 +107,13 @@ function caught(options: RunOptions): { illegal: number; mistaken: number } {
 // A single client, so that no concurrent operation can hide an injected fault.
 const ALONE = { ...BUSY, operations: 60, clients: 1, unknownChance: 0, weights: weights(5, 5, 0, 0, 0) };
 
-test('a stale read is caught whenever nothing is concurrent', () => {
+test('the checker detects every stale read of a single client', () => {
   const { illegal, mistaken } = caught({ ...ALONE, staleReadChance: 0.05 });
   assert.ok(mistaken > 10);
   assert.equal(illegal, mistaken);
 });
 
-test('stale reads and lost writes are caught among concurrent clients', () => {
+test('the checker detects stale reads and lost writes among concurrent clients', () => {
   assert.ok(caught({ ...BUSY, weights: weights(6, 3, 1, 0, 0), staleReadChance: 0.1 }).illegal > 30);
   assert.ok(caught({ ...BUSY, weights: weights(6, 3, 1, 0, 0), lostWriteChance: 0.2 }).illegal > 30);
   assert.ok(caught({ ...BUSY, weights: weights(2, 1, 0, 5, 2), lostWriteChance: 0.2 }).illegal > 30);
@@ -121,7 +121,7 @@ test('stale reads and lost writes are caught among concurrent clients', () => {
 
 const LARGE: Omit<RunOptions, 'weights'> = { ...BUSY, operations: 5000, clients: 30, latestEffectMs: 5000 };
 
-test('5,000 operations of 30 clients, 10 % without an outcome, take at most one step each', () => {
+test('checking 5,000 operations of 30 clients, 10 % of unknown outcome, takes at most one state each', () => {
   for (const pauseMs of [0.1, 5]) {
     for (const [shape, weight] of [...SHAPES, weights(1, 1, 0, 8, 0), weights(0, 1, 0, 10, 0)].entries()) {
       const { operations } = runRegister(new SimRandom(shape), { ...LARGE, pauseMs, weights: weight });
@@ -132,7 +132,7 @@ test('5,000 operations of 30 clients, 10 % without an outcome, take at most one 
   }
 });
 
-test('a lost write is found at the end of 5,000 operations', () => {
+test('the checker detects a lost write at the end of 5,000 operations', () => {
   const { operations } = runRegister(new SimRandom(1), { ...LARGE, weights: weights(3, 2, 1, 4, 0) });
   const last = operations.at(-1) as Operation;
   const atMs = Math.max(...operations.map(({ replied }) => replied?.atMs ?? 0));

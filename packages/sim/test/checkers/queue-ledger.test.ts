@@ -1,4 +1,4 @@
-/** Tests that the ledger of a job queue accepts what may happen, and reports each kind of loss and repetition. */
+/** Tests that the job queue checker accepts valid histories, and reports each kind of loss and repetition. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { QueueLedger } from '../../src/checkers/queue-ledger.ts';
@@ -18,41 +18,41 @@ function finish(ledger: QueueLedger): void {
 
 /** In every case, the push of `a` was acknowledged, that of `u` is unknown, and that of `r` was rejected. */
 const CASES: readonly Case[] = [
-  { name: 'elements wait', waiting: ['a', 'u'] },
-  { name: 'an element is popped', events: (ledger) => ledger.popped('a', 'applied') },
-  { name: 'an unknown pop takes an element', events: (ledger) => ledger.popped(undefined, 'unknown') },
+  { name: 'accepts elements that are still in the queue', waiting: ['a', 'u'] },
+  { name: 'accepts an element that was popped', events: (ledger) => ledger.popped('a', 'applied') },
+  { name: 'accepts a loss after a pop of unknown outcome', events: (ledger) => ledger.popped(undefined, 'unknown') },
   {
-    name: 'an unknown move takes an element',
+    name: 'accepts an element in progress after a move of unknown outcome',
     events: (ledger) => ledger.moved(undefined, 'unknown'),
     inProgress: ['a'],
   },
-  { name: 'a job is finished', events: finish },
-  { name: 'an element vanishes', violation: /\[a\] were lost/ },
+  { name: 'accepts a job that was moved and then removed', events: finish },
+  { name: 'reports an acknowledged element that disappears', violation: /\[a\] were lost/ },
   {
-    name: 'a rejected pop takes an element',
+    name: 'reports an element that disappears after a rejected pop',
     events: (ledger) => ledger.popped(undefined, 'rejected'),
     violation: /lost/,
   },
   {
-    name: 'an unknown move loses an element',
+    name: 'reports an element that disappears after a move of unknown outcome',
     events: (ledger) => ledger.moved(undefined, 'unknown'),
     violation: /lost/,
   },
-  { name: 'a move loses an element', events: (ledger) => ledger.moved('a', 'applied'), violation: /lost in a move/ },
+  { name: 'reports an element that is lost in a move', events: (ledger) => ledger.moved('a', 'applied'), violation: /lost in a move/ },
   {
-    name: 'a popped element stays',
+    name: 'reports a popped element that is still in the queue',
     events: (ledger) => ledger.popped('a', 'applied'),
     waiting: ['a'],
     violation: /twice/,
   },
   {
-    name: 'a move runs twice',
+    name: 'reports a move that ran twice',
     events: (ledger) => ledger.moved('a', 'applied'),
     inProgress: ['a', 'u'],
     violation: /\[u\] were moved/,
   },
-  { name: 'a rejected push takes effect', waiting: ['a', 'r'], violation: /r was never pushed/ },
-  { name: 'a finished job returns', events: finish, inProgress: ['a'], violation: /came back/ },
+  { name: 'reports a rejected push that took effect', waiting: ['a', 'r'], violation: /r was never pushed/ },
+  { name: 'reports a removed job that reappears', events: finish, inProgress: ['a'], violation: /came back/ },
 ];
 
 for (const { name, events, waiting = [], inProgress = [], violation = /^$/ } of CASES) {

@@ -41,7 +41,7 @@ const BUGS: readonly Bug[] = [
     plant: (mock) => mock.method(HintRecords.prototype, 'recordOf', nothing),
   },
   {
-    name: 'a write leaves the siblings that its writer saw',
+    name: 'a write fails to supersede the siblings that its writer saw',
     verdict: /key 1.* misses .* over \(c/,
     levels: ['strict'],
     plant(mock) {
@@ -53,14 +53,14 @@ const BUGS: readonly Bug[] = [
     },
   },
   {
-    name: 'a write at all waits for a majority only',
+    name: 'a write at level all waits only for a majority',
     verdict: /missing from \d+ required disks/,
     levels: ['all'],
     fault: ['slow-link', 900, 1000],
     plant: (mock) => mock.method(Leadership.prototype, 'replicasWith', () => [1, 2, 3]),
   },
   {
-    name: 'a node that is cut off serves nothing',
+    name: 'an isolated node serves no leaderless command',
     verdict: /quorum .* enough nodes were reachable/,
     levels: ['quorum'],
     fault: ['cut', 9000, 60_000],
@@ -79,13 +79,13 @@ const BUGS: readonly Bug[] = [
     plant: (mock) => mock.method(EngineCopies.prototype, 'putAll', nothing),
   },
   {
-    name: 'hints stay',
+    name: 'delivered hints are never removed',
     verdict: /still holds hints/,
     levels: ['one'],
     plant: (mock) => mock.method(HintRecords.prototype, 'forget', nothing),
   },
   {
-    name: 'no election begins',
+    name: 'no election is ever started',
     verdict: /without a leader$/,
     levels: ['one'],
     plant: (mock) => mock.method(Elections.prototype, 'startElection', nothing),

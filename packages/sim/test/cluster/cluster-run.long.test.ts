@@ -13,7 +13,7 @@ import { runSeed } from '../../src/cluster/seed-run.ts';
 /** Random unless `TORC_SEED` is set. The test runner in `tools/check` sets it. */
 const FIRST_SEED = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
 
-test('a dense seed keeps every promise, and counts as evidence', async (t) => {
+test('a run with dense traffic and faults has no violation, and reaches the minimum activity', async (t) => {
   t.diagnostic(`seed ${FIRST_SEED}`);
   // Use more faults than the default, because some of them are scheduled after the last operation.
   const run = await runSeed(drawPlan({ seed: FIRST_SEED, pace: 'dense', faults: 40 }));
@@ -22,7 +22,7 @@ test('a dense seed keeps every promise, and counts as evidence', async (t) => {
   assert.deepEqual(run.lacks, [], where);
 });
 
-test('the same seed is the same run, to the last line of its trace; another seed is another run', async () => {
+test('the same seed gives an identical result and trace hash, and another seed a different hash', async () => {
   const options = { seed: FIRST_SEED, operations: 400, faults: 8, pace: 'dense' } as const;
   const [one, again] = [await new ClusterRun(options).run(), await new ClusterRun(options).run()];
   assert.deepEqual(one, again);
@@ -30,7 +30,7 @@ test('the same seed is the same run, to the last line of its trace; another seed
   assert.notEqual(other.hash, one.hash);
 });
 
-test('a plan that went through JSON is the same run', async () => {
+test('a plan produces the same run after a round trip through JSON', async () => {
   const plan = drawPlan({ seed: FIRST_SEED, operations: 200, faults: 8, pace: 'dense' });
   assert.ok(planOperations(plan) >= 200);
   const stored = planOf(JSON.parse(JSON.stringify(plan)));

@@ -82,7 +82,7 @@ test('a node without a leader rejects SET IFEQ at every level, although its own 
   assert.deepEqual(valuesOf(await story.read('a3', 'k', 'strict')), ['old']);
 });
 
-test('a comparison sees the newest sibling, and its write replaces all siblings', async () => {
+test('SET IFEQ compares with the newest sibling, and its write replaces all siblings', async () => {
   const story = await Story.start({ seed: 'siblings', members: nodesOf('a', 3), copies: 3 });
   const db = SIBLINGS;
   for (const value of ['older', 'old']) await story.write('a1', 'k', value, 'strict', { db, context: [] });
@@ -123,7 +123,7 @@ test('a node without a leader stores MSETEX and DELEX as hints only if they have
   assert.deepEqual(replies, ['0', '5000000000000', '5000000000000']);
 });
 
-test('the commands are rejected until the last member is upgraded, and then also work while it is down', async () => {
+test('conditional commands are rejected until all members are upgraded, then work with one down', async () => {
   const story = await Story.start({ seed: 'upgrade', members: nodesOf('a', 3), copies: 3, lacks: [CONDITIONS] });
   const { world } = story;
   const stop = async (id: string): Promise<void> => {

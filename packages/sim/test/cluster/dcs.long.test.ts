@@ -23,7 +23,7 @@ async function threeDcs(seed: string): Promise<Story> {
 
 const KEYS = Array.from({ length: 6 }, (_, n) => `key ${n}`);
 
-test('a local level waits for no other data centre, and its write is read at the other nodes of its own', async () => {
+test('a write at local_quorum waits for no other data centre, and is readable within its own', async () => {
   const story = await threeDcs('local');
   for (const dc of DCS) {
     for (const key of KEYS) {
@@ -35,7 +35,7 @@ test('a local level waits for no other data centre, and its write is read at the
   }
 });
 
-test('a write through the leader is at so many replicas when it is answered, through any node', async () => {
+test('an acknowledged write is on as many replicas as its level requires, from any data centre', async () => {
   const story = await threeDcs('levels');
   const least = [
     ['two', 5],
@@ -56,7 +56,7 @@ test('a write through the leader is at so many replicas when it is answered, thr
   assert.equal((await story.read('b1', 'never', 10)).code, 'LEVEL');
 });
 
-test('one data centre cut off: each_quorum writes stop, local_quorum goes on on both sides, and nothing is lost', async () => {
+test('with one data centre isolated, each_quorum writes fail, local_quorum works, and nothing is lost', async () => {
   const story = await threeDcs('cut off');
   const { world } = story;
   for (const key of KEYS) assert.equal((await story.write('a1', key, 'before', 'each_quorum')).outcome, 'applied');
@@ -97,7 +97,7 @@ test('one data centre cut off: each_quorum writes stop, local_quorum goes on on 
   }
 });
 
-test('one data centre without power: the others go on at quorum, and it reads back what it missed', async () => {
+test('while one data centre is down the others serve quorum, and it catches up after its restart', async () => {
   const story = await threeDcs('power');
   const { world } = story;
   for (const key of KEYS) assert.equal((await story.write('b1', key, 'before', 'each_quorum')).outcome, 'applied');
@@ -118,7 +118,7 @@ test('one data centre without power: the others go on at quorum, and it reads ba
   }
 });
 
-test('a local level where the partition has no replica is impossible, and no other data centre answers for it', async () => {
+test('local_one and local_quorum fail with LEVEL in a data centre that has no replica', async () => {
   const members = [...nodesOf('a', 3), ...nodesOf('b', 1)];
   const story = await Story.start({ seed: 'none here', members, copies: 3, copiesByDc: [{ dc: 'a', copies: 3 }] });
   for (const level of ['local_one', 'local_quorum'] as const) {
@@ -129,7 +129,7 @@ test('a local level where the partition has no replica is impossible, and no oth
   assert.ok(wrote.outcome === 'applied');
 });
 
-test('a node that has just started does not leave a local level to a leader elsewhere', async () => {
+test('a freshly started node serves a local_quorum write itself, without the remote leader', async () => {
   const members = DCS.flatMap((dc) => nodesOf(dc, 1));
   const story = await Story.start({ seed: 'start', members, copies: 3 });
   await story.until(() => unhealed(story.world, []).length === 0);

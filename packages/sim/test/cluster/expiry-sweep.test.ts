@@ -29,7 +29,7 @@ function counts(story: Story, ids = NODES): number[] {
   return ids.map((id) => story.node(id).node.engine.valueCount(LATEST));
 }
 
-test('keys that nobody reads are deleted from every replica, each by its leader alone', async () => {
+test('expired keys are deleted from every replica without a read, each by its own leader', async () => {
   const story = await filled(5000);
   await story.world.pass(8000);
   assert.deepEqual(counts(story), [0, 0, 0]);
@@ -39,7 +39,7 @@ test('keys that nobody reads are deleted from every replica, each by its leader 
   }
 });
 
-test('a new leader deletes the keys that it skipped as a follower', async () => {
+test('a new leader deletes the expired keys that it skipped as a follower', async () => {
   const story = await filled(5000);
   // Disable background expiry on a1, which remains a leader.
   story.node('a1').router.expire = () => 'done';
@@ -51,7 +51,7 @@ test('a new leader deletes the keys that it skipped as a follower', async () => 
   await story.until(() => counts(story, ['a2', 'a3']).every((count) => count === 0), 5000);
 });
 
-test('a replica that was down during the sweep loses its expired values when it catches up', async () => {
+test('a replica that was down during background expiry drops the expired values when it catches up', async () => {
   const story = await filled(5000);
   story.sim('a3').crash('process');
   await story.world.pass(10_000);
@@ -70,7 +70,7 @@ test('a leader whose clock jumps ahead deletes nothing early', async () => {
   assert.deepEqual(counts(story), [0, 0, 0]);
 });
 
-test("a backup has the keys that have expired only by their leader's clock", async () => {
+test("a backup includes keys that have expired only according to their leader's fast clock", async () => {
   const story = await filled(20_000);
   story.sim('a1').clock.jumpWall(HOUR_MS);
   const { node } = story.node('a1');
@@ -85,7 +85,7 @@ test("a backup has the keys that have expired only by their leader's clock", asy
   assert.equal(batch?.summary()[1], KEYS.length);
 });
 
-test('a sibling that a read has found expired is deleted', async () => {
+test('a sibling that a read finds expired is deleted from every replica', async () => {
   const story = await filled(HOUR_MS);
   await story.until(() => story.leader('key', SIBLINGS) !== undefined);
   const leader = story.leader('key', SIBLINGS) as string;
@@ -99,7 +99,7 @@ test('a sibling that a read has found expired is deleted', async () => {
   for (const id of NODES) assert.deepEqual(story.held(id, 'key', SIBLINGS), ['new']);
 });
 
-test('the sweep waits while no peer can tell its time, as in a ring of an earlier release', async () => {
+test('background expiry deletes nothing while no peer reports its clock, as in an earlier release', async () => {
   const story = await filled(5000, { lacks: [TIME] });
   await story.world.pass(10_000);
   assert.deepEqual(counts(story), [60, 60, 60]);

@@ -19,7 +19,7 @@ function call(from: number, to: number, command: string, ...results: Result[]): 
 
 const verdictOf = (...history: Transaction[]): string => findOrder(history).verdict;
 
-test('concurrent commands may take effect in either order, and others only in the order of time', () => {
+test('concurrent commands may be linearized in either order, sequential ones only in real-time order', () => {
   assert.equal(verdictOf(call(1, 4, 'RPUSH k a', 2), call(2, 3, 'RPUSH k b', 1)), 'legal');
   assert.equal(verdictOf(call(1, 2, 'RPUSH k a', 2), call(3, 4, 'RPUSH k b', 1)), 'illegal');
 });
@@ -32,14 +32,14 @@ test('a command of unknown outcome takes effect at most once, at any time after 
   assert.equal(verdictOf(call(1, 2, 'LRANGE k', ['a']), push), 'illegal');
 });
 
-test('only a key with an expiry may vanish, and it does not return', () => {
+test('the model lets a key disappear only if it has an expiry, and never lets it reappear', () => {
   const [add, expire, gone] = [call(1, 2, 'SADD k a', 1), call(3, 4, 'PEXPIRE k 9', 1), call(5, 6, 'SMEMBERS k', [])];
   assert.equal(verdictOf(add, gone), 'illegal');
   assert.equal(verdictOf(add, expire, gone), 'legal');
   assert.equal(verdictOf(add, expire, gone, call(7, 8, 'SMEMBERS k', ['a'])), 'illegal');
 });
 
-test('the search gives up on a history with too many orders', () => {
+test('the search returns undecided for a history that exceeds its state limit', () => {
   const pushes = Array.from({ length: 12 }, (_, n) => call(n, 20 + n, `RPUSH k e${n}`));
   assert.equal(findOrder([...pushes, call(40, 41, 'LRANGE k', ['never pushed'])], 100).verdict, 'undecided');
 });

@@ -83,7 +83,7 @@ function slowDownFollower({ mock }: TestContext, story: Story, id: string): { re
   return blocked;
 }
 
-test('a leader that announces a long turn keeps its partitions, and no command fails or runs twice', async (t) => {
+test('a leader that announces a long pause stays leader, and no command fails or runs twice', async (t) => {
   const { story, leader, followers, elections, ask } = await startRing();
   const longestMs = await underLoad(story, followers, async () => {
     whenApplying(t, () => story.sim(leader).clock.block(TURN_MS));
@@ -94,14 +94,14 @@ test('a leader that announces a long turn keeps its partitions, and no command f
   assert.equal(elections(), 0);
 });
 
-test('the same turn costs an election in a ring whose nodes do not accept notices', async (t) => {
+test('a long pause of the leader causes an election if the nodes do not support busy notices', async (t) => {
   const { story, leader, followers, elections, ask } = await startRing([BUSY_NOTICES]);
   whenApplying(t, () => story.sim(leader).clock.block(TURN_MS));
   await ask(followers[0], LARGE_WRITE);
   assert.ok(elections() > 0);
 });
 
-test('a follower that gets no notices cannot depose a busy leader', async (t) => {
+test('a follower that misses the busy notice cannot depose the busy leader', async (t) => {
   const { story, leader, followers, elections, ask } = await startRing();
   t.mock.method(story.node(followers[0]).peers.busy, 'note', () => {});
   whenApplying(t, () => story.sim(leader).clock.block(TURN_MS));
@@ -121,7 +121,7 @@ test('a leader does not step down while both followers apply its large write', a
   assert.equal(elections(), 0);
 });
 
-test('a node that falls silent after its notice is replaced in bounded time', async () => {
+test('a leader that is isolated after its busy notice is replaced when the notice expires', async () => {
   const { story, leader, followers, ask } = await startRing();
   story.node(leader).node.announceBusy(Number.POSITIVE_INFINITY);
   await story.world.pass(50);
@@ -133,16 +133,16 @@ test('a node that falls silent after its notice is replaced in bounded time', as
 });
 
 for (const [title, fail] of [
-  ['whose process is killed after its notice', ({ story, leader }: Ring) => story.sim(leader).crash('process')],
+  ['that is killed after its busy notice', ({ story, leader }: Ring) => story.sim(leader).crash('process')],
   [
-    'that falls silent after it has withdrawn its notice',
+    'that is isolated after it has withdrawn its busy notice',
     async ({ story, leader }: Ring) => {
       await story.world.pass(500);
       story.cutOff(leader);
     },
   ],
 ] as const) {
-  test(`a node ${title} is replaced as fast as usual`, async () => {
+  test(`a leader ${title} is replaced within a second`, async () => {
     const ring = await startRing();
     const { story, leader, followers, ask } = ring;
     story.node(leader).node.announceBusy(Number.POSITIVE_INFINITY);
@@ -185,7 +185,7 @@ function runLong({ mock }: TestContext, { story, leader }: Ring, ms: number): { 
 }
 
 for (const level of ['quorum', 'strict']) {
-  test(`a blind write at ${level} that runs for longer than its time limit is done once, by the leader`, async (t) => {
+  test(`a blind write at ${level} that outlasts its timeout runs once, on the leader`, async (t) => {
     const ring = await startRing();
     const counts = runLong(t, ring, 4000);
     assert.equal(await ring.ask(ring.followers[0], [['TORC.LEVEL', 'WRITE', level], MSET]), 'OK');
@@ -196,7 +196,7 @@ for (const level of ['quorum', 'strict']) {
   });
 }
 
-test('a long command that is sent again after a lost connection continues its first run', async (t) => {
+test('a long command that is retried after a lost connection is not started a second time', async (t) => {
   const ring = await startRing();
   const { story, leader, followers } = ring;
   const counts = runLong(t, ring, 2000);
@@ -240,7 +240,7 @@ for (const [kind, commands] of [
   });
 }
 
-test('a transaction that cannot run in slices is announced only if its work is large', async (t) => {
+test('a transaction that cannot run in slices sends a busy notice only if it does much work', async (t) => {
   const ring = await startRing();
   const { story, leader, followers } = ring;
   await addMembers(ring, '{k}a');

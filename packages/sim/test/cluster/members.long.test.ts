@@ -59,7 +59,7 @@ function votersOf({ world: { topology } }: Story): string {
   return topology.voters.map((actor) => memberOf(topology, actor)?.id).join(' ');
 }
 
-test('a ring grows from one node to five and shrinks to another one, while a counter loses nothing', async () => {
+test('a ring grows from one node to five and shrinks back to one without losing an increment', async () => {
   const story = await ringOf(1, { hasFixedAuthority: true });
   const { world } = story;
   const counter = { isRunning: true, applied: 0, unsure: 0 };
@@ -89,7 +89,7 @@ test('a ring grows from one node to five and shrinks to another one, while a cou
   assert.deepEqual(new Set(listAt(story, 'e').map(({ state }) => state)), new Set(['done']));
 });
 
-test('a plan changes nothing, and says what the change then does', async () => {
+test('planning to add a member changes nothing, and predicts the transfers that adding it makes', async () => {
   const story = await ringOf(3);
   const { epoch } = story.world.topology;
   const request = { kind: 'add', node: joiner('b') } as const;
@@ -118,7 +118,7 @@ test('a plan changes nothing, and says what the change then does', async () => {
 });
 
 for (const victim of ['a1', 'b']) {
-  test(`an add goes on after ${victim} is killed in the middle, and copies no replica twice`, async () => {
+  test(`adding a member resumes after a crash of ${victim}, and copies no replica twice`, async () => {
     const story = await ringOf(3);
     await apply(story, 'a2', { kind: 'add', node: joiner('b') });
     await story.until(() => story.probe.counts.has('moves: add'));
@@ -130,7 +130,7 @@ for (const victim of ['a1', 'b']) {
   });
 }
 
-test('a member that leaves is not removed before it has handed over its hints', async () => {
+test('a leaving member is not removed before it has delivered its hints', async () => {
   const story = await ringOf(4);
   const { id } = await apply(story, 'a1', { kind: 'remove', node: 'a4' });
   const cut = story.cutOff('a4');
@@ -142,7 +142,7 @@ test('a member that leaves is not removed before it has handed over its hints', 
   assert.deepEqual(valuesOf(await story.read('a1', 'late', 'strict')), ['kept']);
 });
 
-test('a dead voter is replaced on its host, and learns of it when it returns', async () => {
+test('a dead voter is replaced by a new node on its host, and leaves the ring when it restarts', async () => {
   const story = await ringOf(3);
   const dead = story.sim('a1');
   dead.crash('dropped');
@@ -156,7 +156,7 @@ test('a dead voter is replaced on its host, and learns of it when it returns', a
   await settles(story, 'a2 a3 b a1');
 });
 
-test('the dead one of two members is removed, though no partition has a leader', async () => {
+test('a dead member of a two-member ring can be removed, although no partition has a leader', async () => {
   const story = await ringOf(2);
   story.sim('a2').crash('dropped');
   await story.world.pass(2000);
@@ -166,7 +166,7 @@ test('the dead one of two members is removed, though no partition has a leader',
   await settles(story, 'a1');
 });
 
-test('one of two replicas loses its disk while a third is added', async () => {
+test('no key is lost if one of two replicas loses its disk while a third is being added', async () => {
   const story = await ringOf(2);
   await apply(story, 'a1', { kind: 'add', node: joiner('b') });
   await story.until(() => story.probe.counts.has('moves: add'));
@@ -179,7 +179,7 @@ test('one of two replicas loses its disk while a third is added', async () => {
   await settles(story, 'a1 a2 b');
 });
 
-test('a node that never answers blocks no other change, and a cancel removes it', async () => {
+test('an unresponsive joining node blocks no other membership change, and a cancel removes it', async () => {
   const story = await ringOf(3);
   const { id } = await apply(story, 'a1', { kind: 'add', node: joiner('never') });
   await story.until(() => story.sim('never').member !== undefined);
@@ -209,7 +209,7 @@ test('a paused change moves nothing until it is resumed, and a cancelled removal
   assert.equal(listAt(story, 'a4')[0]?.state, 'cancelled');
 });
 
-test('a member that was down while all that it knew were replaced learns the topology from strangers', async () => {
+test('a member whose known peers all left while it was down learns the topology from new members', async () => {
   const story = await ringOf(3, { spareAfterMs: 1000 });
   accepted((await at(story, 'a1', (growth) => growth.setLabel('k', 'v'))) ?? {});
   await story.world.settle(story.sim('a3').stop());

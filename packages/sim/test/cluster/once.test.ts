@@ -61,7 +61,7 @@ function sentTwice(write: Partial<Intent>): Promise<readonly Call[]> {
   });
 }
 
-test('an increment or a swap whose answer was lost is sent again, and runs once', async (t) => {
+test('an INCR or SET GET whose reply was lost is retried, and runs only once', async (t) => {
   assert.deepEqual(judgeCounter(await sentTwice({ kind: 'increment' })), []);
   assert.equal(judgeRegister(await sentTwice({ kind: 'swap', value: 'v' })).verdict, 'legal');
   forgetNames(t);
@@ -89,7 +89,7 @@ test('a write that was both forwarded and kept as a hint takes effect once', asy
   assert.match(judgeMixed(await play(script), -1).join(), /returns first again/);
 });
 
-test('a hint does not count as a replica at strict', async (t) => {
+test('a write at strict is never acknowledged as a hint, and so stays linearizable', async (t) => {
   const script = async ({ story, leader, follower, ask }: Stage): Promise<void> => {
     const cut = story.cutOff(follower);
     await ask(follower, { kind: 'write', value: 'v', isPlain: true });
@@ -104,7 +104,7 @@ test('a hint does not count as a replica at strict', async (t) => {
   assert.equal(judgeRegister(await play(script)).verdict, 'illegal');
 });
 
-test('a value that was seen expired stays gone under a leader whose clock is behind', async (t) => {
+test('a value that was read as expired stays absent under a new leader whose clock is behind', async (t) => {
   const script = async ({ story, leader, ask }: Stage): Promise<void> => {
     const { clock } = story.sim(leader);
     await ask(leader, { kind: 'write', value: 'v', expiresAtMs: clock.wallMs() + 20_000 });
@@ -117,7 +117,7 @@ test('a value that was seen expired stays gone under a leader whose clock is beh
   assert.equal(judgeRegister(await play(script)).verdict, 'illegal');
 });
 
-test('a node that stops does not reject a write that it has forwarded', async () => {
+test('a node that shuts down reports a forwarded write as unknown, never as rejected', async () => {
   const calls = await play(async ({ story, follower, forward }) => {
     const { call } = await forward({ kind: 'write', value: 'v' });
     story.cutOff(follower);
@@ -141,7 +141,7 @@ test('a hint does not bring back a sibling that was never committed', async () =
   });
 });
 
-test('a restart finds an uncommitted write in a log that has refused batches before, and undoes it', async () => {
+test('an uncommitted write is rolled back after a restart, even if the disk was full earlier', async () => {
   await play(async ({ story, leader, follower, ask }) => {
     const sim = story.sim(leader);
     sim.disk.capacityBytes = 0;
@@ -165,7 +165,7 @@ test('a restart finds an uncommitted write in a log that has refused batches bef
 });
 
 for (const aheadMs of [30_000, 7_200_000]) {
-  test(`restarted replicas do not run a command again whose node is ${aheadMs} ms ahead`, async () => {
+  test(`restarted replicas do not rerun a command from a node whose clock is ${aheadMs} ms ahead`, async () => {
     const story = await Story.start({ seed: 'ahead', members: nodesOf('a', 4), copies: 3 });
     const { world } = story;
     const replicas = story.replicas('k');
@@ -187,7 +187,7 @@ for (const aheadMs of [30_000, 7_200_000]) {
   });
 }
 
-test('a SET whose reply was lost with its leader is answered OK', async () => {
+test('a SET whose reply was lost in a crash of the leader is still answered with OK', async () => {
   await play(async ({ story, leader, follower, forward }) => {
     const { call } = await forward({ kind: 'write', value: 'v' });
     const other = story.replicas('k').find((id) => id !== leader && id !== follower) as string;
@@ -213,7 +213,7 @@ test('EXEC does nothing after another client has written a watched key', async (
   assert.equal(judgeRegister(await play(script)).verdict, 'illegal');
 });
 
-test('the checkers order the commands of a pipeline on one key', async () => {
+test('the counter checker requires a pipelined read to see the increment that was sent before it', async () => {
   const calls = await play(async ({ story, follower, log }) => {
     const connection = story.sim(follower).connect();
     const send = (more: Partial<Intent>): Promise<Call> =>

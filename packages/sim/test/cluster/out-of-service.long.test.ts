@@ -51,7 +51,7 @@ async function failBack(story: Story, at: string, dc: string, ...ids: readonly s
   await story.until(() => isCaughtUp(story));
 }
 
-test('a quiesced member leads nothing, reboots without a wait or a spare, and leads again afterwards', async () => {
+test('a quiesced member gives up leadership, reboots without delays or spares, and leads again later', async () => {
   const story = await startRing('quiesce', { nodes: 4, partitionBits: 3, spareAfterMs: 2000 });
   const { quiesce } = apisAt(story, 'a1');
   const [spread, replicas] = [leadsOf(story).join(), KEYS.map((key) => story.replicas(key))];
@@ -74,7 +74,7 @@ test('a quiesced member leads nothing, reboots without a wait or a spare, and le
   await story.until(() => leadsOf(story).join() === spread, 25_000);
 });
 
-test('leaders and copies leave an evacuated data centre under load, and return', async () => {
+test('an evacuated data centre gives up all replicas under load, and regains them on failback', async () => {
   const story = await startDcs('evacuate', { a: 3, b: 3 });
   await underLoad(
     story,
@@ -122,7 +122,7 @@ async function fenceHalf(): Promise<Story> {
   return story;
 }
 
-test('a fence of half the replicas loses no write, though only one survivor has the last ones', async () => {
+test('fencing half of the replicas loses no write, even if only one survivor has the latest ones', async () => {
   const story = await fenceHalf();
   const values = KEYS.map((_, n) => [n < 8 ? 'b' : 'a']);
   for (const [n, key] of KEYS.entries()) assert.deepEqual(valuesOf(await story.read('b1', key, 'strict')), values[n]);
@@ -136,7 +136,7 @@ test('a fence of half the replicas loses no write, though only one survivor has 
   assert.deepEqual(story.held('a2', 'local'), ['v']);
 });
 
-test('planted: after a fence a majority of the survivors elects, and writes are lost', async (t) => {
+test('planted bug: writes are lost if a mere majority of the survivors can elect after a fence', async (t) => {
   t.mock.getter(Replica.prototype, 'votesNeeded', function (this: Replica) {
     return this.majority;
   });
@@ -159,7 +159,7 @@ for (const [name, copies] of [
   ['half of the replicas and most voters', { a: 3, b: 3 }],
   ['a minority of the replicas', { a: 2, b: 3 }],
 ] as const) {
-  test(`a data centre with ${name} is fenced while it runs behind a cut, and no write is lost`, async () => {
+  test(`fencing an isolated, running data centre with ${name} loses no write`, async () => {
     const story = await startDcs(`fence behind a cut, ${name}`, copies);
     const { network, members, scheduler } = story.world;
     const hostsIn = (dc: string): string[] => members.filter((one) => one.dc === dc).map(({ host }) => host);
@@ -186,7 +186,7 @@ for (const [name, copies] of [
   });
 }
 
-test('a fence is refused while the data centre answers, and of a majority until the loss is accepted', async () => {
+test('fencing is refused for a reachable data centre, and for a majority unless the loss is accepted', async () => {
   const story = await startDcs('fence most', { a: 2, b: 1 });
   const { dcs } = apisAt(story, 'b1');
   const fence = { action: 'fence', dc: 'a' } as const;
@@ -206,7 +206,7 @@ test('a fence is refused while the data centre answers, and of a majority until 
   await assertRead(story, 'a1', 'b');
 });
 
-test('after the fence of one data centre of three, each_quorum means the two that are left', async () => {
+test('after one of three data centres is fenced, each_quorum needs only the other two', async () => {
   const story = await startDcs('fence third', { a: 2, b: 2, c: 2 });
   await lose(story, 'c1', 'c2');
   assert.equal((await story.write('a1', 'k', 'v', 'each_quorum')).code, 'UNAVAILABLE');
@@ -216,7 +216,7 @@ test('after the fence of one data centre of three, each_quorum means the two tha
   await assertRead(story, 'b1', 'a');
 });
 
-test('leaders move to the data centre that writes, stay there, and follow when another one writes', async () => {
+test('leadership moves to the data centre that receives the writes, and follows when that changes', async () => {
   const story = await startDcs('writers', { a: 2, b: 2 });
   const leadsIn = (from: number): number =>
     leadsOf(story)

@@ -54,8 +54,8 @@ async function readDuringWrite(t: TestContext, ring: Ring, member: SimMember, li
 for (const [what, through, lines] of [
   ['a read through a follower', 'follower', ['GET key', 'GET key', 'GET key']],
   ["a read on the leader's fast path", 'leader', ['TORC.GET key LEVEL all', 'GET key', 'GET key']],
-  ['a read of several keys', 'follower', ['GET key', 'MGET key key']],
-  ['a read behind one of several keys', 'follower', ['MGET key key', 'GET key']],
+  ['an MGET after a GET', 'follower', ['GET key', 'MGET key key']],
+  ['a GET after an MGET', 'follower', ['MGET key key', 'GET key']],
 ] as const) {
   test(`${what} does not overtake a read that waits for the disk`, async (t) => {
     const ring = await ringWithKey();
@@ -63,7 +63,7 @@ for (const [what, through, lines] of [
   });
 }
 
-test('reads of one key are in progress together', async (t) => {
+test('pipelined reads of one key are forwarded concurrently', async (t) => {
   const { world, follower } = await ringWithKey();
   const { router } = follower.running;
   const run = router.run.bind(router);

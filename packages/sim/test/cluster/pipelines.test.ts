@@ -130,7 +130,7 @@ for (const [layout, db] of LAYOUTS) {
     assert.deepEqual(await ring.ask('GET key'), ['1']);
   });
 
-  test(`without a majority, the last SET of a key in ${layout} database wins`, async () => {
+  test(`without a majority, the last pipelined SET of a key in ${layout} database wins`, async () => {
     const ring = await Ring.start(db);
     const cut = ring.world.network.isolate([ring.follower.host]);
     await ring.world.pass(10_000);
@@ -168,14 +168,14 @@ for (const [what, lacks] of [
   });
 }
 
-test('a leader of an earlier release gets one command at a time', async (t) => {
+test('a leader of an earlier release is forwarded one pipelined command at a time', async (t) => {
   const ring = await Ring.start(0, [PIPELINES]);
   const appends = countAppends(t, ring);
   assert.deepEqual(await ring.ask(...times(5, () => 'INCR key')), ['1', '2', '3', '4', '5']);
   assert.equal(appends(), 5);
 });
 
-test('a write in another database waits for a command in an unsharded one', async (t) => {
+test('a pipelined write to another database waits for an earlier command in an unsharded database', async (t) => {
   const ring = await Ring.start(UNSHARDED_DB);
   const endRead = ring.pauseNextRead(t);
   ring.send('INCR first', 'SELECT 0', 'SET second yes');
@@ -185,7 +185,7 @@ test('a write in another database waits for a command in an unsharded one', asyn
   assert.deepEqual(await ring.replies(), ['1', 'OK', 'OK']);
 });
 
-test('commands do not overtake a script whose source the leader lacks', async () => {
+test('pipelined commands do not overtake an EVALSHA whose script the leader lacks', async () => {
   const ring = await Ring.start(UNSHARDED_DB);
   const source = "return redis.call('INCR', 'count')";
   const sha = sha1Hex(source);
@@ -197,7 +197,7 @@ test('commands do not overtake a script whose source the leader lacks', async ()
   assert.deepEqual(await ring.ask(`EVALSHA ${sha} 1 other`, 'INCR count', 'GET count'), ['1', '2', '2']);
 });
 
-test('a write behind replies that are too large to replicate waits for their delivery', async () => {
+test('a pipelined write waits for the delivery of earlier replies that are too large to replicate', async () => {
   const ring = await Ring.start(UNSHARDED_DB);
   const large = 'x'.repeat(3000);
   await ring.ask(`SET key ${large}`);
@@ -209,7 +209,7 @@ test('a write behind replies that are too large to replicate waits for their del
   assert.deepEqual(await ring.replies(), [...times(30, () => large), 'OK']);
 });
 
-test('the deadline of a command starts anew when the one before it succeeds', async (t) => {
+test('the timeout of a pipelined command restarts when the command before it succeeds', async (t) => {
   const ring = await Ring.start(UNSHARDED_DB);
   const { engine } = ring.leader.running.node;
   const read = t.mock.method(engine, 'read');
@@ -231,7 +231,7 @@ test('the deadline of a command starts anew when the one before it succeeds', as
   assert.ok(ring.world.scheduler.nowMs() - beganMs >= 30 * 200);
 });
 
-test('commands behind one that times out without a majority are still served without a leader', async () => {
+test('after a pipelined command times out without a majority, later ones are served leaderless', async () => {
   const ring = await Ring.start(UNSHARDED_DB);
   await ring.ask('SET a old');
   await ring.world.pass(100);

@@ -16,7 +16,7 @@ function rowsOf({ classes }: Topology): number[][] {
   return classes.flatMap(({ placements }) => placements.map(({ replicas }) => replicas.map(({ actor }) => actor)));
 }
 
-test('a ring is regrouped while it takes writes and a member crashes', async () => {
+test('a rebalance that moves most replicas loses no write, even if a member crashes', async () => {
   const racks = Array.from({ length: 13 }, () => 'r');
   const { world, random, violations } = smallRing(Number(process.env['TORC_SEED'] ?? 1), 'regrouping', {
     racks,

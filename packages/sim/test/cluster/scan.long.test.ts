@@ -47,7 +47,7 @@ async function writeAll(story: Story, names: readonly string[], more: Partial<Si
   }
 }
 
-test('a scan shows every key once when nothing else happens, in pages of any size, each of another node', async () => {
+test('a scan of an idle ring returns every key once, at any page size, with pages from all nodes', async () => {
   const story = await ring('still');
   const names = Array.from({ length: 150 }, (_, n) => `key ${n}`);
   names.push(...Array.from({ length: 150 }, (_, n) => `{tag}${n}`), '', '{', '__proto__');
@@ -58,7 +58,7 @@ test('a scan shows every key once when nothing else happens, in pages of any siz
   }
 });
 
-test('a scan goes on inside one large tag, by a cursor that any node understands', async () => {
+test('a scan pages through one large hash tag, with a cursor that is valid on every node', async () => {
   const story = await ring('large tag');
   const names = Array.from({ length: 2500 }, (_, n) => `{user:1}${n}`);
   const [first] = names.map((name) => positionOf(asciiBytes(name), 0, name.length));
@@ -69,7 +69,7 @@ test('a scan goes on inside one large tag, by a cursor that any node understands
   assert.ok(pages >= 3 && most <= 2 * 1024, `${pages} pages, of ${most} keys at most`);
 });
 
-test('deleted and expired keys are not shown, nor new ones missed, after a replica was cut off', async () => {
+test('after a replica was isolated, a scan omits deleted and expired keys and returns new ones', async () => {
   const story = await ring('deleted', 1);
   const names = Array.from({ length: 240 }, (_, n) => `key ${n}`);
   const fresh = Array.from({ length: 120 }, (_, n) => `fresh ${n}`);
@@ -88,7 +88,7 @@ test('deleted and expired keys are not shown, nor new ones missed, after a repli
   }
 });
 
-test('a page is rejected when too few replicas can be reached, and of numbers that no scan gave', async () => {
+test('a scan is rejected for an invalid cursor, database or level, and without enough replicas', async () => {
   const story = await ring('rejected');
   await writeAll(story, ['a', 'b', 'c']);
   const ask = { bucket: LATEST, count: 10, level: 'quorum' as const };
@@ -106,7 +106,7 @@ test('a page is rejected when too few replicas can be reached, and of numbers th
   assert.equal(await at(0, { level: 'strict' }), 'unavailable');
 });
 
-test('a scan that meets damage inside a large tag at its only replica says so, and does not go round', async () => {
+test('a scan that hits corruption in a large hash tag on its only replica fails instead of looping', async () => {
   const story = await Story.start({ seed: 'tag', members: nodesOf('a', 1), copies: 1 });
   await writeAll(
     story,

@@ -5,7 +5,7 @@ import { planOf } from '../../src/cluster/plan.ts';
 import { runScenario } from '../../src/cluster/scenario-run.ts';
 import { dcLoss } from '../../src/cluster/scenarios/dc-loss.ts';
 
-test('a data centre lost and back: the others go on at local_quorum, each_quorum writes stop, and nothing is missing', async () => {
+test('during the loss of a data centre, local_quorum works, each_quorum writes fail, and nothing is lost', async () => {
   // Use a quarter of the load. `npm run sim -- --scenario dc-loss` runs the full load.
   const workload = { ...dcLoss.plan.workload, pace: { pauseMs: 3400, burst: 0, everyMs: 0 } };
   const clients = workload.clients.map((client) => ({ ...client, operations: client.operations / 4 }));
@@ -20,7 +20,7 @@ test('a data centre lost and back: the others go on at local_quorum, each_quorum
   assert.ok(during.length === 2 && during.every(({ asked, applied }) => asked > 5 && applied === 0));
 });
 
-test('an expectation that is not met is told', async () => {
+test('a scenario reports an unmet expectation as a violation', async () => {
   const clients = dcLoss.plan.workload.clients.map((client) => ({ ...client, operations: 5 }));
   const wrong = { phase: 'before', dc: 'd2', kind: 'write', level: 'local_quorum', mostApplied: 0 } as const;
   const none = { phase: 'after', dc: 'd2', kind: 'write', level: 'local_quorum', leastApplied: 0.5 } as const;

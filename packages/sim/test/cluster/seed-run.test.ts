@@ -24,7 +24,7 @@ const ENOUGH: ClusterRunResult = {
   hash: 'one',
 };
 
-test('a seed counts when everything was in it, and says what it lacks when not', () => {
+test('a run with too little activity lists each minimum that it missed', () => {
   assert.deepEqual(lacksOf(ENOUGH), []);
   const lacking: readonly [Partial<ClusterRunResult>, RegExp][] = [
     [{ nodes: 2 }, /2 nodes/],
@@ -43,7 +43,7 @@ test('a seed counts when everything was in it, and says what it lacks when not',
   }
 });
 
-test('every fifth seed runs twice, and a run that differs from itself is a violation', async () => {
+test('every fifth seed runs twice, and a different trace hash is a violation', async () => {
   for (const seed of [4, 5]) {
     let runs = 0;
     const run = (): Promise<ClusterRunResult> => Promise.resolve({ ...ENOUGH, hash: `hash ${(runs += 1)}` });
@@ -54,7 +54,7 @@ test('every fifth seed runs twice, and a run that differs from itself is a viola
   }
 });
 
-test('a run that throws is a violation of its seed, and not the end of the others', async () => {
+test('an exception in a run is reported as a violation of its seed, and is not rethrown', async () => {
   const run = (): Promise<never> => Promise.reject(new TypeError('of nothing'));
   const { seed, violations, lacks } = await runSeed(drawPlan({ seed: 7 }), { run });
   assert.equal(seed, 7);
@@ -62,7 +62,7 @@ test('a run that throws is a violation of its seed, and not the end of the other
   assert.notDeepEqual(lacks, []);
 });
 
-test('sums of several runs add up, also when they were stored', async () => {
+test('the totals of several runs can be merged, also after a round trip through JSON', async () => {
   const run = (): Promise<ClusterRunResult> => Promise.resolve(ENOUGH);
   const short = (): Promise<ClusterRunResult> => Promise.resolve({ ...ENOUGH, nodes: 1, violations: ['lost', 'more'] });
   const totals = new RunTotals();

@@ -12,14 +12,14 @@ import { kindOfViolation, shrinkPlan } from '../../src/cluster/shrink-plan.ts';
 
 const NUMBERS: readonly number[] = Array.from({ length: 100 }, (_, n) => n);
 
-test('of a list only those are left without which it does not fail', async () => {
+test('shrinkList keeps only the items that are needed for the failure', async () => {
   for (const culprits of [[7], [0, 99], [13, 14, 60], []]) {
     const fails = async (items: readonly number[]): Promise<boolean> => culprits.every((one) => items.includes(one));
     assert.deepEqual(await shrinkList(NUMBERS, fails, { left: 1000 }), culprits);
   }
 });
 
-test('it asks for no more runs than it may, and what it has by then still fails', async () => {
+test('shrinkList stays within its budget of runs, and its result still fails', async () => {
   let asked = 0;
   const fails = async (items: readonly number[]): Promise<boolean> => {
     asked += 1;
@@ -30,13 +30,13 @@ test('it asks for no more runs than it may, and what it has by then still fails'
   assert.ok(left.length < 100 && left.includes(3) && left.includes(77));
 });
 
-test('a number becomes the least that fails', async () => {
+test('shrinkNumber finds the smallest number that fails', async () => {
   for (const least of [1, 2, 63, 100]) {
     assert.equal(await shrinkNumber(100, 1, async (value) => value >= least, { left: 50 }), least);
   }
 });
 
-test('violations that differ in names and numbers are of one kind; others are not', () => {
+test('violations that differ only in names and numbers have the same signature', () => {
   const one = 'key 0/mixed-1: [c1 at n1 read quorum -> applied c2.1] misses [c3 at n2 write c3.4 one -> applied]';
   const same = 'key 1/mixed-9: [c4 at n3 read all -> applied] misses [c1 at n1 write c1.1 all -> applied]';
   const other = 'key 0/key-1-2: replicas differ after healing: [["n1","1 2"]]';
@@ -70,7 +70,7 @@ async function runPlanted(plan: ClusterPlan): Promise<readonly string[]> {
   return (await new ClusterRun({ plan, planted: ['merge-drops-a-sibling'] }).run()).violations;
 }
 
-test('a run that fails for a planted bug becomes much smaller, still fails, and does so from its stored form', async () => {
+test('a plan that exposes a planted bug shrinks by half or more, and still fails when reloaded', async () => {
   const found = await failingPlan();
   const shrunk = await shrinkPlan(found, { run: runPlanted, mostRuns: 70 });
   assert.ok(shrunk !== undefined, 'the plan fails with the bug');
@@ -90,7 +90,7 @@ test('a plan that does not fail is not shrunk', async () => {
   assert.equal(await shrinkPlan(small, { run, mostRuns: 5 }), undefined);
 });
 
-test('a stored plan that means nothing here is refused with the reason', () => {
+test('parsing an invalid stored plan throws an error that names the problem', () => {
   const change = (part: object): unknown => ({ ...drawn(1), ...part });
   assert.throws(() => planOf(change({ format: 2 })), /format/);
   assert.throws(() => planOf(change({ faults: [{ ...drawn(1).faults[0], kind: 'flood' }] })), /flood/);

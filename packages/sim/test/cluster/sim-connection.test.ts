@@ -27,7 +27,7 @@ async function exchange(request: SimRequest, replies: string, { dies = false } =
   return { ...(await clock.scheduler.settle(connection.ask(request))), violations: violations.join() };
 }
 
-test('a surplus reply, a reply of another command and a missing reply are violations', async () => {
+test('an extra reply, a reply of the wrong type and a missing reply are reported as violations', async () => {
   assert.equal((await exchange(SET, '+OK\r\n')).violations, '');
   assert.match((await exchange(SET, '+OK\r\n+OK\r\n')).violations, /\[no command\] got the reply 'OK'/);
   assert.match((await exchange(SET, ':1\r\n')).violations, /\[SET k v\] got the reply 1/);
@@ -35,11 +35,11 @@ test('a surplus reply, a reply of another command and a missing reply are violat
   assert.match((await exchange(SET, '')).violations, /\[SET k v\] got no reply/);
 });
 
-test('a node that has died owes no reply', async () => {
+test('a missing reply from a crashed node is not a violation', async () => {
   assert.deepEqual(await exchange(SET, '', { dies: true }), { outcome: 'silent', values: [], violations: '' });
 });
 
-test('only UNKNOWN leaves the outcome of a write open', async () => {
+test('an UNKNOWN error gives a write an unknown outcome, and a TIMEOUT error rejects it', async () => {
   assert.equal((await exchange(SET, '-UNKNOWN no answer came\r\n')).outcome, 'unknown');
   assert.equal((await exchange(SET, '-TIMEOUT it was not begun\r\n')).outcome, 'rejected');
 });
@@ -49,7 +49,7 @@ test('a client does not assume that a leader served a SET at quorum', async () =
   assert.equal((await exchange({ ...SET, level: 'quorum' }, '+OK\r\n')).isWeak, undefined);
 });
 
-test('a transaction that is seen in part returns a value that nobody wrote, or is a violation', async () => {
+test('a torn transaction yields a value that was never written, or is reported as a violation', async () => {
   const read: SimRequest = { ...SET, kind: 'read', twin: '{k}twin', form: 'multi' };
   const queued = '+OK\r\n+QUEUED\r\n+QUEUED\r\n';
   assert.deepEqual((await exchange(read, `${queued}*2\r\n$1\r\na\r\n$1\r\na\r\n`)).values, ['a']);

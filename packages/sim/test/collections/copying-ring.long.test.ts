@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runCopyingRing } from '../../src/bugs/copying-ring.ts';
 
-test('a copy that is built in many entries appears whole, and delays writes without losing them', async () => {
+test('a COPY that runs in slices appears atomically, and loses no concurrent write', async () => {
   const { violations, copies } = await runCopyingRing(Number(process.env['TORC_SEED'] ?? 1), []);
   assert.deepEqual(violations, []);
   assert.ok(copies > 2, `${copies} copies were made`);

@@ -79,14 +79,14 @@ async function play(cases: readonly Case[], through: 'leader' | 'follower'): Pro
 }
 
 for (const through of ['leader', 'follower'] as const) {
-  test(`fields and keys that a command through the ${through} found expired do not return`, () =>
+  test(`data that a command at the ${through} found expired stays absent after a failover`, () =>
     play(commandCases(), through));
 }
 
-test('a key that a scan has omitted does not return', () =>
+test('an expired key that KEYS has omitted stays absent after a failover', () =>
   play([{ setup: [`SET key v PX ${TTL_MS}`], finds: ['KEYS k*', ''], check: ['EXISTS key', '0'] }], 'follower'));
 
-test('a long command starts again if another client is told that a key which it has read has expired', async () => {
+test('a long command is invalidated when another client sees that a key which it read has expired', async () => {
   const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 0 });
   await askAt(world, memberAt(world, 0), `SET key v PX ${TTL_MS}`);
   const leader = world.members.find(({ actor, running }) => running.router.leaderOf(0) === actor) ?? assert.fail();

@@ -32,7 +32,7 @@ async function setLayout(world: ClusterWorld, layout: Layout): Promise<string> {
   return JSON.stringify(await world.settle(at.serve(() => api.setLayout([1], layout), 20_000)));
 }
 
-test('pages follow their partitions to a new member and through splits, and are never keys', async () => {
+test('collection pages follow their partitions through moves and splits, and KEYS omits them', async () => {
   const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 1, partitionsPerMember: 2 });
   await fill(world);
   const pages = allPages(world);
@@ -48,7 +48,7 @@ test('pages follow their partitions to a new member and through splits, and are 
   assert.deepEqual(keys.split(' ').sort(), KEYS);
 });
 
-test('pages are sent as tables to a member that has lost its disk, and survive a crash of all members', async () => {
+test('collection pages survive a crash of all members, and reach a rebuilt member as tables', async () => {
   const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 1, always: ['small-ranges-go-as-tables'] });
   await fill(world);
   const [first, second, filled] = [memberAt(world, 0), memberAt(world, 1), memberAt(world, 2)];
@@ -63,7 +63,7 @@ test('pages are sent as tables to a member that has lost its disk, and survive a
   assert.ok(filled.running.leaders.transfers.receiver.receivedBytes > KEYS.length * 1000);
 });
 
-test('an emptied database changes its layout once its pages are freed, even if their ids were forgotten', async (t) => {
+test('an emptied database is unsharded after its pages are freed, even if none was queued for that', async (t) => {
   const world = await startRing({ racks: ['r', 'r', 'r', 'r'], partitionBits: 2, buckets: ['default', 'changing'] });
   await fill(world, 1);
   for (const { running } of world.members) t.mock.method(running.node.collector.garbage, 'add', () => {});

@@ -40,7 +40,7 @@ function leaderOf({ members }: ClusterWorld): SimMember | undefined {
 }
 
 for (const newest of [0, 2]) {
-  test(`backups from different moments give the newest version of each list (member ${newest} has it)`, async () => {
+  test(`restoring backups of different ages keeps the newest lists (newest on member ${newest})`, async () => {
     const world = await restoredRing(newest);
     await world.start();
     await assertSound(world);
@@ -49,7 +49,7 @@ for (const newest of [0, 2]) {
   });
 }
 
-test('a member that starts late does not mix its pages into a list that has changed since the restore', async () => {
+test('a restored member that starts late does not mix its pages into a list that has changed', async () => {
   const world = await restoredRing(2);
   const late = memberAt(world, 2);
   await world.start([late.id]);
@@ -65,7 +65,7 @@ function stateOf({ member }: SimMember): string | undefined {
   return member?.leaders.leadership?.maintenance.reportOf(0)?.state;
 }
 
-test('a replica that could be elected has valid trees throughout a merge, even if a member crashes', async () => {
+test('an electable replica has valid trees throughout a merge of backups, even if a member crashes', async () => {
   const interrupted: string[] = [];
   for (const newest of [0, 1]) {
     // Only two members start, so neither can serve before the other has the merged records.
@@ -118,7 +118,7 @@ test('a repair brings back a page that the leader has lost', async () => {
   await assertList(world, 'list', LIST);
 });
 
-test('a list that no replica has whole answers DAMAGED, and can be deleted', async () => {
+test('a list that lacks a page on every replica answers DAMAGED, and can be deleted', async () => {
   const world = await startRing(SHAPE);
   const first = memberAt(world, 0);
   await askAt(world, first, `RPUSH list ${LIST}`);

@@ -9,7 +9,7 @@ import { HeatMeter } from '@torc/node/balancing/heat-meter';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { ask, twoLayouts, UNSHARDED } from './two-layouts.ts';
 
-test('a busy unsharded database is observed, and is sharded only while no recorded command would fail', async () => {
+test('the autoscaler shards a busy database only if none of its recorded commands would fail', async () => {
   const world = await twoLayouts();
   const [a1, a2] = world.members as [SimMember, SimMember];
   const growth = new GrowthApi(a1.running, a1.clock);

@@ -8,7 +8,7 @@ import { GrowthApi } from '@torc/node/admin/growth-api';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { ask, twoLayouts } from './two-layouts.ts';
 
-test('a use that is recorded after an automatic request keeps database 0 unsharded until an operator decides', async () => {
+test("a cross-slot command stops the automatic sharding of database 0, but not an operator's", async () => {
   const world = await twoLayouts();
   const [a1, a2] = world.members as [SimMember, SimMember];
   const growth = new GrowthApi(a1.running, a1.clock);

@@ -72,7 +72,7 @@ test('exactly the commands that a sharded database rejects are recorded as faili
   assert.equal(world.members[0]?.running.node.uses.of(SHARDED).verdict, 'safe');
 });
 
-test('the record survives a power loss and a lost disk, and a clearing reaches a member that was down', async () => {
+test('recorded cross-slot uses survive power and disk loss, and CLEARUSES reaches a down member', async () => {
   const world = await twoLayouts();
   const [a1, a2, a3] = world.members as [SimMember, SimMember, SimMember];
   await ask(world, a1, UNSHARDED, 'RENAME a b');
@@ -91,7 +91,7 @@ test('the record survives a power loss and a lost disk, and a clearing reaches a
   await agreeOn(world, 'safe');
 });
 
-test('lost atomicity does not stop automatic sharding, but a missing majority does', async () => {
+test('a cross-slot MGET does not prevent automatic sharding, but a missing majority does', async () => {
   const world = await twoLayouts();
   const [a1, ...others] = world.members as [SimMember, SimMember, SimMember];
   await ask(world, a1, UNSHARDED, 'MGET a b');

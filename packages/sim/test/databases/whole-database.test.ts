@@ -28,7 +28,7 @@ function storedBy({ running }: SimMember): number {
 }
 
 for (const always of [[], ['script-runs-long', 'command-runs-long']]) {
-  test(`transactions and scripts use all keys through any node, ${always.length > 0 ? 'in slices' : 'inline'}`, async () => {
+  test(`transactions and scripts can list and flush all keys, ${always.length > 0 ? 'in slices' : 'inline'}`, async () => {
     const world = await twoLayouts(always);
     for (const member of world.members) {
       const run = (...commands: Parameters<typeof send>[2]): Promise<string[]> =>
@@ -52,14 +52,14 @@ test('a transaction that selects a sharded database cannot list its keys', async
   assert.equal(await lastOf(SHARDED, UNSHARDED), '[OK []]');
 });
 
-test("a forwarded transaction lists only the user's keys", async () => {
+test("KEYS in a forwarded transaction returns only the keys that the user's ACL allows", async () => {
   const { world, follower } = await filled();
   const login = ['ACL SETUSER few on nopass +@all ~k7', 'AUTH few x'];
   const replies = await ask(world, follower, UNSHARDED, ...login, 'MULTI', 'KEYS *', 'RANDOMKEY', 'EXEC');
   assert.equal(replies.at(-1), '[[k7] k7]');
 });
 
-test('DBSIZE reads no keys', async (t) => {
+test('DBSIZE in an unsharded database does not scan the keys', async (t) => {
   const { world, follower } = await filled();
   const scan = t.mock.method(follower.running.scans, 'page');
   assert.deepEqual(await ask(world, follower, UNSHARDED, 'DBSIZE'), [String(KEY_COUNT)]);

@@ -10,7 +10,7 @@ import { ResurrectionRun, RETURNS } from '../../src/deletes/resurrection-run.ts'
 import { LATEST, nodesOf, Story, valuesOf } from '../cluster/story.ts';
 
 for (const [seed, how] of RETURNS.entries()) {
-  test(`trap: ${how} brings nothing back`, async () => {
+  test(`a deleted value is not resurrected by ${how}`, async () => {
     assert.deepEqual(await new ResurrectionRun(seed, how).run(), []);
   });
 }
@@ -33,13 +33,13 @@ async function recordsAfter(story: Story, ms: number, key = 'key'): Promise<numb
   return story.replicas(key).filter((id) => recordAt(story.node(id).node, { db: LATEST, key }) !== undefined).length;
 }
 
-test('a tombstone stays for the grace period, and then goes from an idle ring', async () => {
+test('a tombstone is kept for the grace period, and then purged even on an idle ring', async () => {
   const story = await ringWithTombstone('grace', 3, 10_000);
   assert.equal(await recordsAfter(story, 5000), 3);
   assert.equal(await recordsAfter(story, 11_000), 0);
 });
 
-test('a silent member keeps every tombstone, though it has no replica of the key', async () => {
+test('an unreachable member prevents the purging of a tombstone, even if it is not a replica', async () => {
   const story = await ringWithTombstone('silent', 4, 5000);
   const outsider = story.world.members.find(({ id }) => !story.replicas('key').includes(id)) ?? assert.fail();
   const cut = story.cutOff(outsider.id);
@@ -48,7 +48,7 @@ test('a silent member keeps every tombstone, though it has no replica of the key
   assert.ok((await recordsAfter(story, 8000)) < 3);
 });
 
-test('trap: a replica forgets no expired value by itself, so the counts of values stay equal', async () => {
+test('compaction on a replica does not drop an expired value, so the key counts stay equal', async () => {
   const story = await ringWithTombstone('expired', 3, 0);
   // Disable background expiry. The expired value then stays, as it does while the leader cannot confirm the time.
   for (const { running } of story.world.members) running.router.expire = () => 'done';

@@ -7,13 +7,13 @@ import { CRASH_MOMENTS } from '../../src/disk/operations.ts';
 import { Stuck } from '../../src/scheduler.ts';
 import { contents, crashing, durableFile, filled, makeDisk, put, values } from './bench.ts';
 
-test('a crash is not an Error, and nothing that is caught by name holds it', () => {
+test('a simulated crash is neither an Error nor a DiskError, so that error handlers do not catch it', () => {
   const crash = new Crash('test');
   assert.ok(!((crash as unknown) instanceof Error));
   assert.ok(!((crash as unknown) instanceof DiskError));
 });
 
-test('every operation that changes something is a crash point, and reads are none', () => {
+test('every mutating disk operation counts as a crash point, and no read does', () => {
   const disk = makeDisk();
   disk.makeDirectory('d');
   const file = disk.create('d/a');
@@ -44,7 +44,7 @@ test('every operation that changes something is a crash point, and reads are non
   ]);
 });
 
-test('before, during and after a write', () => {
+test('a crash before, during or after a write leaves none, some or all of its bytes', () => {
   const lengths = { before: new Set<number>(), during: new Set<number>(), after: new Set<number>() };
   for (const moment of CRASH_MOMENTS) {
     for (let seed = 0; seed < 40; seed++) {
@@ -60,7 +60,7 @@ test('before, during and after a write', () => {
   assert.ok(lengths.during.size > 20, `${lengths.during.size} different lengths`);
 });
 
-test('before, during and after a sync', () => {
+test('a crash before, during or after a sync makes none, some or all of the sectors durable', () => {
   const kept = { before: new Set<number>(), during: new Set<number>(), after: new Set<number>() };
   for (const moment of CRASH_MOMENTS) {
     for (let seed = 0; seed < 40; seed++) {
@@ -77,7 +77,7 @@ test('before, during and after a sync', () => {
   assert.ok(kept.during.size > 5 && [...kept.during].every(Number.isInteger), [...kept.during].join(' '));
 });
 
-test('during a syncDirectory some names have become durable, in order', () => {
+test('a crash during syncDirectory makes a prefix of the new names durable', () => {
   const seen = new Set<string>();
   for (let seed = 0; seed < 60; seed++) {
     const disk = makeDisk(seed);
@@ -89,7 +89,7 @@ test('during a syncDirectory some names have become durable, in order', () => {
   assert.deepEqual([...seen].sort(), ['', 'a', 'ab', 'abc']);
 });
 
-test('before, during and after a link: the file stays, the new name is there or not', () => {
+test('a crash at a hard link keeps the file intact, with or without the new name', () => {
   const seen = { before: new Set<string>(), during: new Set<string>(), after: new Set<string>() };
   for (const moment of CRASH_MOMENTS) {
     for (let seed = 0; seed < 40; seed++) {
@@ -108,7 +108,7 @@ test('before, during and after a link: the file stays, the new name is there or 
   assert.deepEqual([...seen.after], ['ab']);
 });
 
-test('after the crash every call of the dead disk throws it again', () => {
+test('after a crash, every synchronous call on the disk throws the same Crash', () => {
   const disk = makeDisk();
   const file = durableFile(disk, 'a', filled(10, 1));
   const crash = disk.crash('killed by the test');
@@ -133,7 +133,7 @@ test('after the crash every call of the dead disk throws it again', () => {
   assert.match(crash.trace.join(), /sync a/);
 });
 
-test('later calls of a dead disk never settle, and who waits with `alive` hears of it', async () => {
+test('after a crash, asynchronous calls never settle, and `alive` rejects with the Crash', async () => {
   const disk = makeDisk();
   const { scheduler } = disk.clock;
   const file = durableFile(disk, 'a', filled(10, 1));
@@ -147,7 +147,7 @@ test('later calls of a dead disk never settle, and who waits with `alive` hears 
   assert.deepEqual(values(contents(disk.restart('kept'), 'a')), [1]);
 });
 
-test('a crash strikes inside a later call too', async () => {
+test('an armed crash also fires inside an asynchronous call', async () => {
   const disk = makeDisk();
   const file = durableFile(disk, 'a', filled(10, 1));
   disk.armCrash({ operation: disk.operations + 2, moment: 'after' });
@@ -159,7 +159,7 @@ test('a crash strikes inside a later call too', async () => {
   assert.match(String(disk.crashed), /after operation 6/);
 });
 
-test('a listener hears of the crash before it is thrown', () => {
+test('an onCrash listener receives the Crash that is thrown', () => {
   const disk = makeDisk();
   let heard: Crash | undefined;
   disk.onCrash((crash) => {

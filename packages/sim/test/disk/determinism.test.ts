@@ -43,17 +43,17 @@ async function life(seed: number): Promise<number[]> {
   return [disk.operations, traces.digest().readUInt32LE(), disk.digest(), ...restarts];
 }
 
-test('the same seed twice', async () => {
+test('the same seed and calls produce an identical disk', async () => {
   for (const seed of [1, 2, 3]) assert.deepEqual(await life(seed), await life(seed));
 });
 
-test('another seed, another life', async () => {
+test('different seeds produce different disks', async () => {
   const seen = new Set<number>();
   for (let seed = 1; seed <= 10; seed++) for (const number of (await life(seed)).slice(1)) seen.add(number);
   assert.ok(seen.size > 60, `${seen.size} different numbers`);
 });
 
-test('labels tell restarts apart, and the same label gives the same', () => {
+test('restarts with the same label lose the same data, and those with other labels different data', () => {
   const disk = makeDisk(1);
   disk.create('a').writeNow(filled(9000, 1), 0, 9000, 0);
   disk.syncDirectory('');

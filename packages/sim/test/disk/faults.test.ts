@@ -9,7 +9,7 @@ function coded(code: DiskErrorCode, path: string): (error: unknown) => boolean {
   return (error) => error instanceof DiskError && error.code === code && error.path === path;
 }
 
-test('the n-th call of each kind fails once, with code and path, and does nothing', () => {
+test('failNth makes one call of any kind fail with the given code and path, and without effect', () => {
   const disk = makeDisk();
   const file = durableFile(disk, 'a', filled(10, 1));
   const buffer = filled(4, 2);
@@ -37,7 +37,7 @@ test('the n-th call of each kind fails once, with code and path, and does nothin
   }
 });
 
-test('a fault armed for the third call spares the first two', () => {
+test('a fault that is armed for the third call does not affect the first two', () => {
   const disk = makeDisk();
   disk.faults.failNth('create', 3, 'busy');
   disk.create('a');
@@ -46,7 +46,7 @@ test('a fault armed for the third call spares the first two', () => {
   disk.create('c');
 });
 
-test('failAlways lasts until heal', () => {
+test('failAlways makes every call of its kind fail until the faults are healed', () => {
   const disk = makeDisk();
   disk.faults.failAlways('create');
   for (let i = 0; i < 3; i++) assert.throws(() => disk.create('a'), coded('io', 'a'));
@@ -54,7 +54,7 @@ test('failAlways lasts until heal', () => {
   disk.create('a');
 });
 
-test('later calls fail too', async () => {
+test('injected faults also apply to asynchronous reads, writes and syncs', async () => {
   const disk = makeDisk();
   const { scheduler } = disk.clock;
   const file = durableFile(disk, 'a', filled(10, 1));
@@ -66,7 +66,7 @@ test('later calls fail too', async () => {
   await assert.rejects(scheduler.settle(file.syncLater()), coded('io', 'a'));
 });
 
-test('rates strike as often as they say', () => {
+test('random I/O errors occur at the configured rate', () => {
   const disk = makeDisk(1, { faults: { ioErrors: 0.3 } });
   let failed = 0;
   for (let i = 0; i < 1000; i++) {
@@ -80,7 +80,7 @@ test('rates strike as often as they say', () => {
   assert.ok(failed > 230 && failed < 370, String(failed));
 });
 
-test('a sync that failed and stayed dirty is made good by the next', () => {
+test('after a failed sync that leaves the data dirty, the next sync makes it durable', () => {
   const disk = makeDisk();
   const file = durableFile(disk, 'a', filled(4096, 1));
   put(file, filled(4096, 2), 0);
@@ -90,7 +90,7 @@ test('a sync that failed and stayed dirty is made good by the next', () => {
   assert.deepEqual(values(contents(disk.restart('dropped'), 'a')), [2]);
 });
 
-test('a sync that failed and forgot: readable, the next sync succeeds, and a crash loses it in every mode', () => {
+test('data that a failed sync marks clean stays readable, but a crash loses it despite a later sync', () => {
   for (const mode of ['kept', 'dropped', 'random', 'torn-last', 'directories-lost'] as const) {
     let lost = 0;
     for (let seed = 0; seed < 20; seed++) {
@@ -108,7 +108,7 @@ test('a sync that failed and forgot: readable, the next sync succeeds, and a cra
   }
 });
 
-test('what was forgotten is dropped from the page cache later: the old bytes are read again', () => {
+test('evicting the sectors that a failed sync marked clean makes reads return the old bytes', () => {
   const disk = makeDisk(4);
   const file = durableFile(disk, 'a', filled(512, 1));
   put(file, filled(512, 2), 0);
@@ -122,7 +122,7 @@ test('what was forgotten is dropped from the page cache later: the old bytes are
   assert.equal(disk.inspect()[0]?.forgottenSectors, 0);
 });
 
-test('a sync that failed and dropped: the old bytes are back at once', () => {
+test('after a failed sync that drops the data, reads return the old bytes at once', () => {
   let back = 0;
   for (let seed = 0; seed < 20; seed++) {
     const disk = makeDisk(seed);
@@ -135,7 +135,7 @@ test('a sync that failed and dropped: the old bytes are back at once', () => {
   assert.ok(back > 10);
 });
 
-test('a forgotten sector that is written again is synced again', () => {
+test('a sector that a failed sync marked clean becomes durable if it is rewritten and synced', () => {
   const disk = makeDisk();
   const file = durableFile(disk, 'a', filled(512, 1));
   put(file, filled(512, 2), 0);
@@ -146,7 +146,7 @@ test('a forgotten sector that is written again is synced again', () => {
   assert.deepEqual(values(contents(disk.restart('dropped'), 'a')), [3]);
 });
 
-test('a full disk: writes become short, then `full`; reads, overwrites and removal work; room comes back', () => {
+test('a full disk shortens and then rejects appends, but allows reads, overwrites and removals', () => {
   const disk = makeDisk(1, { capacityBytes: 1000 });
   const file = disk.create('a');
   assert.equal(file.writeNow(filled(600, 1), 0, 600, 0), 600);
@@ -166,7 +166,7 @@ test('a full disk: writes become short, then `full`; reads, overwrites and remov
   assert.equal(disk.usedBytes(), 0);
 });
 
-test('the names of one file take its room once, and a full disk takes no new name', () => {
+test('hard links count the size of a file once, and a full disk rejects a new link', () => {
   const disk = makeDisk(1, { capacityBytes: 1000 });
   const file = durableFile(disk, 'a', filled(600, 1));
   disk.link('a', 'b');
@@ -190,7 +190,7 @@ test('the names of one file take its room once, and a full disk takes no new nam
   assert.equal(full.usedBytes(), 0);
 });
 
-test('the capacity can change while the disk runs, and holds after a restart', () => {
+test('the capacity can be changed at run time, and persists across a restart', () => {
   const disk = makeDisk(1, { capacityBytes: 100 });
   const file = durableFile(disk, 'a', filled(100, 1));
   assert.throws(() => file.writeNow(filled(1, 1), 0, 1, 100), coded('full', 'a'));
@@ -202,7 +202,7 @@ test('the capacity can change while the disk runs, and holds after a restart', (
   assert.equal(restarted.freeBytes(), 0);
 });
 
-test('short writes: every one, or some', () => {
+test('short writes occur at the configured rate, and write at least one byte', () => {
   const disk = makeDisk(1, { faults: { shortWrites: 1 } });
   const file = disk.create('a');
   for (let i = 0; i < 50; i++) {
@@ -216,7 +216,7 @@ test('short writes: every one, or some', () => {
   assert.ok(whole > 60 && whole < 140, String(whole));
 });
 
-test('a flipped bit is stored, and survives', () => {
+test('a flipped bit is visible to reads, and survives a crash', () => {
   const disk = makeDisk();
   durableFile(disk, 'a', filled(5000, 0));
   disk.flipBit('a', 4999, 3);
@@ -227,7 +227,7 @@ test('a flipped bit is stored, and survives', () => {
   assert.deepEqual(values(contents(restarted, 'a')), [0]);
 });
 
-test('a slow disk holds its own node up, and later calls take their time', async () => {
+test('a slow disk blocks its node in synchronous calls, and delays asynchronous ones', async () => {
   const disk = makeDisk(1, { faults: { nowMs: 20, laterMs: [30, 40] } });
   const { clock } = disk;
   const file = disk.create('a');
@@ -238,7 +238,7 @@ test('a slow disk holds its own node up, and later calls take their time', async
   assert.ok(clock.monotonicMs() - started >= 30 && clock.monotonicMs() - started <= 40);
 });
 
-test('later calls take effect in any order', async () => {
+test('concurrent asynchronous writes take effect in any order', async () => {
   const orders = new Set<string>();
   for (let seed = 0; seed < 40; seed++) {
     const disk = makeDisk(seed);
@@ -252,7 +252,7 @@ test('later calls take effect in any order', async () => {
   assert.equal(orders.size, 6);
 });
 
-test('a later sync promises what was written before it began, and not always more', async () => {
+test('an asynchronous sync persists all earlier writes, but only sometimes concurrent ones', async () => {
   let notMore = 0;
   for (let seed = 0; seed < 60; seed++) {
     const disk = makeDisk(seed, { faults: { laterMs: [5, 6] } });
@@ -269,7 +269,7 @@ test('a later sync promises what was written before it began, and not always mor
   assert.ok(notMore > 10 && notMore < 50, String(notMore));
 });
 
-test('overlapping later syncs: the younger promise is not taken back by the older', async () => {
+test('with overlapping asynchronous syncs, an older one never undoes what a newer one made durable', async () => {
   for (let seed = 0; seed < 60; seed++) {
     const disk = makeDisk(seed, { faults: { laterMs: [0, 10] } });
     const file = durableFile(disk, 'a', filled(100, 1));
@@ -288,7 +288,7 @@ test('overlapping later syncs: the younger promise is not taken back by the olde
   }
 });
 
-test('write-back: unsynced bytes become durable by themselves', () => {
+test('with write-back enabled, some bytes become durable without a sync', () => {
   const disk = makeDisk(1, { faults: { writeBack: 1 } });
   const file = durableFile(disk, 'a', filled(4096, 1));
   for (let i = 0; i < 8; i++) put(file, filled(512, 2), i * 512);

@@ -23,7 +23,7 @@ function overwritten(): SimDisk {
   return disk;
 }
 
-test('kept: nothing is lost', () => {
+test('a crash in mode kept loses nothing', () => {
   const disk = overwritten();
   disk.create('b');
   for (const restarted of outcomes(disk, 'kept', (each) => each, 20)) {
@@ -33,7 +33,7 @@ test('kept: nothing is lost', () => {
   }
 });
 
-test('dropped: everything unsynced is lost', () => {
+test('a crash in mode dropped loses all unsynced data and names', () => {
   const disk = overwritten();
   disk.create('b');
   for (const restarted of outcomes(disk, 'dropped', (each) => each, 20)) {
@@ -42,7 +42,7 @@ test('dropped: everything unsynced is lost', () => {
   }
 });
 
-test('random: sectors are kept and lost one by one, in any order', () => {
+test('a crash in mode random keeps or loses each unsynced sector independently', () => {
   const sectorsKept = new Set<string>();
   for (const bytes of outcomes(overwritten(), 'random', (each) => contents(each, 'a'))) {
     sectorsKept.add(Array.from({ length: 10 }, (_, i) => (bytes[i * SECTOR] === 2 ? 'x' : '.')).join(''));
@@ -54,7 +54,7 @@ test('random: sectors are kept and lost one by one, in any order', () => {
   );
 });
 
-test('random: sectors are torn part-way', () => {
+test('a crash in mode random tears some sectors', () => {
   let torn = 0;
   for (const bytes of outcomes(overwritten(), 'random', (each) => contents(each, 'a'))) {
     for (let i = 0; i < 10; i++) if (values(bytes.subarray(i * SECTOR, (i + 1) * SECTOR)).length > 1) torn++;
@@ -62,7 +62,7 @@ test('random: sectors are torn part-way', () => {
   assert.ok(torn > 50, `${torn} torn sectors`);
 });
 
-test('random: a new length without the bytes shows zeros; lengths in between occur', () => {
+test('a crash in mode random leaves any earlier file size, with zeros in place of lost bytes', () => {
   const disk = makeDisk();
   const file = durableFile(disk, 'a', filled(SECTOR, 1));
   for (let i = 1; i < 6; i++) put(file, filled(SECTOR, 3), i * SECTOR);
@@ -80,7 +80,7 @@ test('random: a new length without the bytes shows zeros; lengths in between occ
   }
 });
 
-test('torn-last: all is kept but the end of the last write', () => {
+test('a crash in mode torn-last loses only the end of the last write', () => {
   const disk = overwritten();
   const lengths = new Set<number>();
   for (const bytes of outcomes(disk, 'torn-last', (each) => contents(each, 'a'))) {
@@ -95,7 +95,7 @@ test('torn-last: all is kept but the end of the last write', () => {
   assert.ok(lengths.size > 50);
 });
 
-test('torn-last: an overwrite keeps the old bytes behind the tear', () => {
+test('a crash in mode torn-last keeps the old bytes after the tear in an overwrite', () => {
   const disk = makeDisk();
   put(durableFile(disk, 'a', filled(1000, 1)), filled(300, 2), 100);
   for (const bytes of outcomes(disk, 'torn-last', (each) => contents(each, 'a'), 50)) {
@@ -104,7 +104,7 @@ test('torn-last: an overwrite keeps the old bytes behind the tear', () => {
   }
 });
 
-test('torn-last: what was synced is not torn', () => {
+test('a crash in mode torn-last does not tear synced data', () => {
   const disk = makeDisk();
   const file = durableFile(disk, 'a', filled(700, 1));
   put(file, filled(700, 2), 700);
@@ -112,7 +112,7 @@ test('torn-last: what was synced is not torn', () => {
   for (const bytes of outcomes(disk, 'torn-last', (each) => contents(each, 'a'), 50)) assert.equal(bytes.length, 1400);
 });
 
-test('directories-lost: any subset of the pending names', () => {
+test('a crash in mode directories-lost keeps any subset of the unsynced directory changes', () => {
   const disk = makeDisk();
   durableFile(disk, 'old', filled(1, 1));
   for (const name of ['x', 'y', 'z']) {
@@ -125,7 +125,7 @@ test('directories-lost: any subset of the pending names', () => {
   assert.equal(seen.size, 16, [...seen].join(' | '));
 });
 
-test('a synced file disappears when its name was not synced', () => {
+test('a crash can lose a synced file whose directory was not synced', () => {
   const disk = makeDisk();
   put(disk.create('a'), filled(10, 1), 0);
   disk.open('a').syncNow();
@@ -134,7 +134,7 @@ test('a synced file disappears when its name was not synced', () => {
   }
 });
 
-test('a rename without syncDirectory may or may not have happened, and is never half', () => {
+test('a crash keeps or loses an unsynced rename atomically', () => {
   const disk = makeDisk();
   durableFile(disk, 'now', filled(10, 1));
   durableFile(disk, 'new', filled(10, 2));
@@ -146,7 +146,7 @@ test('a rename without syncDirectory may or may not have happened, and is never 
   disk.crash();
 });
 
-test('a rename between directories needs a sync of both', () => {
+test('a rename between directories is durable only after both have been synced', () => {
   const disk = makeDisk();
   for (const directory of ['a', 'b']) disk.makeDirectory(directory);
   disk.syncDirectory('');
@@ -164,7 +164,7 @@ test('a rename between directories needs a sync of both', () => {
   assert.deepEqual(new SimImage(both).names(), ['b/f']);
 });
 
-test('a later sync of a directory promises what was done before it began, and often no more', async () => {
+test('an asynchronous directory sync persists all earlier changes, but only sometimes later ones', async () => {
   const late = new Set<string>();
   for (let seed = 0; seed < 20; seed++) {
     const disk = makeDisk(seed);
@@ -188,7 +188,7 @@ function linked(): SimDisk {
   return disk;
 }
 
-test('a link without syncDirectory may be lost and is never torn; the file stays whole under its other name', () => {
+test('a crash may lose an unsynced hard link, but never damages the linked file', () => {
   for (const mode of LOSS_MODES) {
     const seen = new Set<number>();
     for (const restarted of outcomes(linked(), mode, (each) => each, 60)) {
@@ -206,7 +206,7 @@ test('a link without syncDirectory may be lost and is never torn; the file stays
   }
 });
 
-test('a link is durable without the name that it was made from', () => {
+test('a synced hard link survives a crash even if the original name was never synced', () => {
   const disk = makeDisk();
   disk.makeDirectory('d');
   disk.syncDirectory('');
@@ -218,7 +218,7 @@ test('a link is durable without the name that it was made from', () => {
   assert.deepEqual(new SimImage(disk).names(), ['d/a']);
 });
 
-test('a link that was not synced does not hold a file whose other name is durably removed', () => {
+test('a crash loses a file whose only remaining name is an unsynced hard link', () => {
   const disk = linked();
   disk.remove('a');
   disk.syncDirectory('');
@@ -227,7 +227,7 @@ test('a link that was not synced does not hold a file whose other name is durabl
   assert.deepEqual(new SimImage(disk).names(), ['d/a']);
 });
 
-test('two names of a file are one file after a crash, with one loss', () => {
+test('two hard links still refer to the same file after a crash', () => {
   const disk = overwritten();
   disk.link('a', 'b');
   disk.syncDirectory('');
@@ -240,7 +240,7 @@ test('two names of a file are one file after a crash, with one loss', () => {
   }
 });
 
-test('a checkpoint below the root is there once each directory on the way to it was synced', () => {
+test('a file in a nested directory is durable only once every ancestor directory has been synced', () => {
   const steps: ((disk: SimDisk) => void)[] = [
     (disk) => disk.syncDirectory('checkpoints/monday'),
     (disk) => disk.syncDirectory('checkpoints'),
@@ -260,14 +260,14 @@ test('a checkpoint below the root is there once each directory on the way to it 
   }
 });
 
-test('everything below a directory goes when its own name was not synced', () => {
+test('a crash loses all files in a directory whose own entry was not synced', () => {
   const disk = makeDisk();
   disk.makeDirectory('a/b');
   durableFile(disk, 'a/b/f', filled(10, 1));
   assert.deepEqual(new SimImage(disk).names(), []);
 });
 
-test('the dead disk is not changed by a restart', () => {
+test('writing to a restarted disk does not change the crashed disk', () => {
   const disk = overwritten();
   disk.crash();
   const before = disk.digest();
@@ -280,7 +280,7 @@ test('the dead disk is not changed by a restart', () => {
   assert.equal(disk.digest(), before);
 });
 
-test('an image starts any number of disks, none of which sees the others', () => {
+test('disks that start from the same image are independent of each other', () => {
   const disk = overwritten();
   const image = disk.snapshot();
   put(disk.open('a'), filled(10, 8), 0);

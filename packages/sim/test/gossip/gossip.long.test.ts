@@ -15,31 +15,31 @@ function warmWorld(nodes: number): { readonly world: GossipWorld; readonly chang
   return { world, changes };
 }
 
-test('under faults crashes are found, running members are not marked down, and all agree afterwards', () => {
+test('under faults, gossip detects crashes, marks no reachable member down, and converges', () => {
   for (let seed = 0; seed < 10; seed += 1) assert.deepEqual(runGossip(seed), [], `seed ${seed}`);
 });
 
-test('a crash is known everywhere within 5 s, and a node of 100 sends no more than one of 10', () => {
+test('all nodes detect a crash within 5 s, and gossip traffic per node is equal at 10 and 100 nodes', () => {
   const [tiny, small, large] = [measureCrashes(3, 1, 2), measureCrashes(10, 1, 2), measureCrashes(100, 1, 1)];
   for (const { allMs } of [tiny, small, large]) assert.ok(allMs < 5000, `${allMs} ms`);
   assert.ok(large.rounds < Math.log2(100));
   assert.ok(large.bytesPerSecond < 1.1 * small.bytesPerSecond);
 });
 
-test('at 5 % loss nobody is suspected, and a member that stalls 2 s in every 10 is not marked down', () => {
+test('5 % message loss causes no suspicion, and a member that stalls 2 s in 10 is not marked down', () => {
   for (const nodes of [3, 30]) {
     assert.deepEqual(measureFalseAlarms(nodes, 1, 30_000, false), { suspected: 0, down: 0 });
     assert.equal(measureFalseAlarms(nodes, 1, 30_000, true).down, 0);
   }
 });
 
-test('when a quarter dies at once, no survivor sends many more messages than before', () => {
+test('when a quarter of the nodes crash at once, each survivor sends under 60 messages a second', () => {
   const { allMs, mostMessagesPerSecond, falselyDown } = measureMassFailure(60, 1);
   assert.ok(allMs < 10_000 && mostMessagesPerSecond < 60, `${allMs} ms, ${mostMessagesPerSecond} messages a second`);
   assert.equal(falselyDown, 0);
 });
 
-test('a member that one watcher cannot reach is vouched for by indirect probes', () => {
+test('indirect probes keep a member alive that only one of its watchers cannot reach', () => {
   const { world, changes } = warmWorld(60);
   const pinged = new Map<number, number>();
   let reports = 0;
@@ -55,7 +55,7 @@ test('a member that one watcher cannot reach is vouched for by indirect probes',
   assert.deepEqual(changes, []);
 });
 
-test('trap: members that were marked down at a high incarnation all start again with their first', () => {
+test('members that were marked down are marked alive again after restarting with a lower boot counter', () => {
   const { world } = warmWorld(10);
   const victims = world.nodes.slice(0, 5);
   for (const victim of victims) {
@@ -72,7 +72,7 @@ test('trap: members that were marked down at a high incarnation all start again 
   assert.ok(world.until(() => world.allHold(victims, 'alive'), 2000) < 2000);
 });
 
-test('trap: one sick accuser gets no member marked down at another node', () => {
+test('a node that receives no messages cannot make other nodes mark a member down', () => {
   const { world, changes } = warmWorld(20);
   // The node receives no messages, but its own are delivered.
   world.isCut = (_, to) => to === 1;
@@ -84,7 +84,7 @@ test('trap: one sick accuser gets no member marked down at another node', () => 
   );
 });
 
-test('trap: a node that wakes from a long pause accuses nobody', () => {
+test('a node that resumes after a long pause suspects no other member', () => {
   const { world, changes } = warmWorld(10);
   world.stall(world.node(1), 60_000);
   world.pass(65_000);
@@ -95,7 +95,7 @@ test('trap: a node that wakes from a long pause accuses nobody', () => {
   assert.ok(world.allHold(world.nodes, 'alive'));
 });
 
-test('the facts of a member reach all others', () => {
+test('a change in the gossiped status of a member reaches all other members', () => {
   const { world } = warmWorld(30);
   const node = world.node(7);
   node.facts = { ...node.facts, freeMiB: 7 };

@@ -39,7 +39,7 @@ test('a killed leader is replaced long before gossip marks it down, and is alive
   await story.until(() => healthOf(story, 'a2', 'a1') === 'alive', 1000);
 });
 
-test('a member that one node cannot reach is out of its routes, and alive in gossip', async () => {
+test('a member that only one node cannot reach is down for that node, but stays alive in gossip', async () => {
   const story = await startRing('one link');
   story.world.network.cut([story.sim('a1').host], [story.sim('a2').host]);
   await story.until(() => story.node('a1').peers.isDown(2), 1100);
@@ -48,7 +48,7 @@ test('a member that one node cannot reach is out of its routes, and alive in gos
   assert.equal(story.node('a2').gossip.figures().denials, 0);
 });
 
-test('an idle ring of twelve sends no beats, and each node learns of a silent member all the same', async (t) => {
+test('an idle ring of twelve sends only gossip, and every node still detects an isolated member', async (t) => {
   const story = await startRing('idle', { nodes: 12 });
   await story.world.pass(1000);
   const sent = tap(t);

@@ -20,7 +20,7 @@ async function cutOffRing(hintPolicy: Partial<HintPolicy>): Promise<{ story: Sto
   return { story, heal };
 }
 
-test('beyond the cap on bytes weak writes are refused, and all that were taken arrive', async () => {
+test('leaderless writes are rejected at the size limit for hints, and the accepted ones are delivered', async () => {
   const { story, heal } = await cutOffRing({ hintBytes: 3000 });
   const outcomes: string[] = [];
   for (const key of ['a', 'b', 'c', 'd']) {
@@ -33,7 +33,7 @@ test('beyond the cap on bytes weak writes are refused, and all that were taken a
   assert.equal((await story.write('a1', 'd', 'v', 'one')).outcome, 'applied');
 });
 
-test('beyond the cap on age weak writes are refused, also after a restart; reads go on, and the old hint arrives', async () => {
+test('leaderless writes are rejected at the age limit for hints, also after a restart; reads still work', async () => {
   const { story, heal } = await cutOffRing({ hintAgeMs: 5000 });
   await story.write('a1', 'old', 'v', 'one');
   await story.world.pass(4000);
@@ -50,7 +50,7 @@ test('beyond the cap on age weak writes are refused, also after a restart; reads
   assert.deepEqual(valuesOf(await story.read('a2', 'late', 'strict')), []);
 });
 
-test('a member lists its hints with their bytes and age', async () => {
+test('a member reports the number, size and age of its pending hints', async () => {
   const { story, heal } = await cutOffRing({});
   await story.write('a1', 'a', 'v'.repeat(500), 'one');
   await story.world.pass(3000);

@@ -34,7 +34,7 @@ async function afterLateArrival(): Promise<readonly string[]> {
   return valuesOf(await story.read(asked, 'k', 'strict'));
 }
 
-test('a write that reaches its leader after it was answered as a hint replaces no later write', async (t) => {
+test('a forwarded write that arrives after it was acknowledged as a hint overwrites no later write', async (t) => {
   assert.deepEqual(await afterLateArrival(), ['later']);
   const execute = Reflect.get(Execution.prototype, 'execute');
   t.mock.method(Execution.prototype, 'execute', function (this: Execution, request: ForwardedRequest, nowMs: number) {
@@ -43,7 +43,7 @@ test('a write that reaches its leader after it was answered as a hint replaces n
   assert.deepEqual(await afterLateArrival(), ['late'], 'a leader that begins commands at any time loses the write');
 });
 
-test('a delete beside the leader takes a value that its node has never seen', async () => {
+test('a hinted delete removes a value that the isolated node has never seen', async () => {
   const { story, leader, followers } = await ring(3);
   const [asked = ''] = followers;
   const cut = story.cutOff(asked);
@@ -56,7 +56,7 @@ test('a delete beside the leader takes a value that its node has never seen', as
 });
 
 for (const db of [LATEST, SIBLINGS]) {
-  test(`hints for one key do not lengthen its version vector, in bucket ${db}`, async () => {
+  test(`repeated hints for one key do not grow its version vector, in database ${db}`, async () => {
     const { story, leader } = await ring(4);
     for (const { id } of story.world.members) {
       for (let n = 0; n < 30; n += 1) await story.write(id, 'hot', `${id}.${n}`, 'one', { db });
@@ -67,7 +67,7 @@ for (const db of [LATEST, SIBLINGS]) {
   });
 }
 
-test('a value that a leader found expired is a tombstone at a majority before the answer leaves', async () => {
+test('a read that finds a value expired replies only after a majority has the tombstone', async () => {
   const { story, leader } = await ring(3);
   await story.write(leader, 'k', 'brief', 'all', { expiresAtMs: story.node(leader).node.wallMs() + 500 });
   await story.world.pass(600);
@@ -77,7 +77,7 @@ test('a value that a leader found expired is a tombstone at a majority before th
   assert.ok(holding() <= 1);
 });
 
-test('a hint replaces an earlier write through its node, also under a leader whose clock is far ahead', async () => {
+test("a hint supersedes an earlier write through the same node, even if the leader's clock is ahead", async () => {
   const { story, leader, followers } = await ring(3);
   const [asked = '', other = ''] = followers;
   story.sim(leader).clock.jumpWall(3_600_000);

@@ -12,7 +12,7 @@ const page = readFileSync(new URL('../../../../docs/using/locks-and-counters.md'
 /** The rows of the page's table: the level of the `DEL`, its reply, and what becomes of the lock. */
 const rows = [...page.matchAll(/^\| `(\w+)`[^|]* \| `(0|UNAVAILABLE)` \| (deleted|kept) \|$/gm)];
 
-test('the page shows a DEL on the minority side at the default level and at strict', () => {
+test('the documentation lists a DEL on the minority side at the levels one, quorum and strict', () => {
   assert.deepEqual(
     rows.map(([, level]) => level),
     ['one', 'quorum', 'strict'],

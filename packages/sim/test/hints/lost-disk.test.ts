@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { isWhole, unhealed } from '../../src/cluster/healed.ts';
 import { nodesOf, Story, valuesOf } from '../cluster/story.ts';
 
-test('a write at local_quorum outlives one lost disk, and is read again when its other holder is back', async () => {
+test('a write at local_quorum survives one lost disk, and is readable once its other holder is back', async () => {
   const story = await Story.start({
     seed: 'local fill',
     members: [...nodesOf('a', 3), ...nodesOf('b', 3)],
@@ -33,9 +33,9 @@ test('a write at local_quorum outlives one lost disk, and is read again when its
 for (const [name, aheadMs, restarts] of [
   ['a clock thirty seconds ahead', 30_000, 0],
   ['a clock two hours ahead', 7_200_000, 0],
-  ['fifteen starts in a row', 0, 15],
+  ['fifteen recent restarts', 0, 15],
 ] as const) {
-  test(`a hint replaces an older write that its replicas lack, and whose stamp comes from ${name}`, async () => {
+  test(`a hint supersedes an older write that its replicas lack, from a node with ${name}`, async () => {
     const story = await Story.start({ seed: 'stamps', members: nodesOf('a', 3), copies: 3 });
     const { world } = story;
     const ahead = story.sim('a1');

@@ -20,7 +20,7 @@ function holdersOf({ world }: Story): string[] {
   return world.members.filter(({ member }) => (member?.leaders.hintCount ?? 0) > 0).map(({ id }) => id);
 }
 
-test('a write at quorum with one replica left is on two disks, and survives the loss of that replica', async () => {
+test('a write at quorum with one replica up is also stored on a stand-in, and survives a lost disk', async () => {
   const { story, replicas } = await ringWithout(2);
   const last = replicas[2] as string;
   assert.equal((await story.write(last, KEY, 'v', 'quorum')).outcome, 'applied');
@@ -31,7 +31,7 @@ test('a write at quorum with one replica left is on two disks, and survives the 
   assert.deepEqual(valuesOf(await story.read(last, KEY, 'strict')), ['v']);
 });
 
-test('with no replica left, a write through any node is read through any other', async () => {
+test('with all replicas down, a write through any stand-in is readable through any other', async () => {
   const { story, others } = await ringWithout(3);
   for (const writer of others) {
     assert.equal((await story.write(writer, KEY, writer, 'quorum')).outcome, 'applied');
@@ -41,7 +41,7 @@ test('with no replica left, a write through any node is read through any other',
   assert.equal(absent.code, 'UNAVAILABLE', 'a stand-in cannot tell that a key is absent');
 });
 
-test('trap: reads leave nothing at a stand-in, so it hands back no more than was written', async () => {
+test('reads through a node that is not a replica create no hints there', async () => {
   const { story, replicas, others } = await ringWithout(0);
   await story.write(others[0] as string, KEY, 'v', 'all');
   for (const id of replicas.slice(0, 2)) story.sim(id).crash('process');
@@ -50,7 +50,7 @@ test('trap: reads leave nothing at a stand-in, so it hands back no more than was
   assert.deepEqual(holdersOf(story), []);
 });
 
-test('a write at one needs no stand-in', async () => {
+test('a write at level one with all replicas down is stored only on the coordinator', async () => {
   const { story, others } = await ringWithout(3);
   await story.write(others[2] as string, KEY, 'v', 'one');
   assert.deepEqual(holdersOf(story), [others[2]]);

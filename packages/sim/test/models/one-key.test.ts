@@ -14,18 +14,18 @@ function firstLoss(broken: BrokenRules, seeds = SEEDS): number {
   return -1;
 }
 
-test(`the rules that ship lose nothing in ${SEEDS} interleavings`, () => {
+test(`the production versioning rules lose no write in ${SEEDS} interleavings`, () => {
   assert.equal(firstLoss({}), -1);
 });
 
-test('plain counters lose an acknowledged write when a writer forgets', () => {
+test('version vectors with plain counters lose an acknowledged write when a replica loses data', () => {
   assert.notEqual(firstLoss({ plainCounters: true }), -1);
 });
 
-test('deltas lose an acknowledged write', () => {
+test('replicating only the newest sibling loses an acknowledged write', () => {
   assert.notEqual(firstLoss({ deltas: true }), -1);
 });
 
-test('a floor that is not raised lets a forgetful writer cover its own lost write', () => {
+test('a replica that keeps its old stamp interval after data loss loses an acknowledged write', () => {
   assert.notEqual(firstLoss({ keepFloor: true }), -1);
 });

@@ -52,7 +52,7 @@ function allCopies(world: ClusterWorld): number {
   return world.members.reduce((sum, member) => sum + keyCount(member), 0);
 }
 
-test('the pending deletion of a moved partition spares a database that has become unsharded', async () => {
+test('the pending deletion of a moved partition does not affect a database that was unsharded since', async () => {
   const world = await newRing();
   let resume = (): void => {};
   const ended = new Promise<void>((resolve) => (resume = resolve));
@@ -69,7 +69,7 @@ test('the pending deletion of a moved partition spares a database that has becom
   assert.equal(allCopies(world), 3 * KEYS.length);
 });
 
-test('a catch-up that began earlier does not cover a database that has left the partition', async () => {
+test('a catch-up in progress omits a database that unsharding has moved out of the partition', async () => {
   const world = await newRing();
   const { leaders } = (world.members[0] as SimMember).running;
   const ranges = leaders.partitions.rangesOf(0);
@@ -84,7 +84,7 @@ test('a catch-up that began earlier does not cover a database that has left the 
   assert.deepEqual(await covered(), [0, pageBucketOf(0)]);
 });
 
-test('the database stays closed while a member has a partly received copy of a partition', async () => {
+test('unsharding keeps the database closed while a member has a partly received partition', async () => {
   const world = await newRing();
   let isCopying = true;
   const get = (): boolean => isCopying && layoutOf(world.topology, DB) === 'unsharded';
@@ -111,7 +111,7 @@ async function startOutdated(world: ClusterWorld): Promise<{ outdated: SimMember
   return { outdated, cut };
 }
 
-test('a disk from before the change loses its old keys, even if it crashes as it learns of the change', async () => {
+test('a disk from before a sharding drops its stale keys, even if it crashes on learning of it', async () => {
   const world = await newRing();
   const { outdated, cut } = await startOutdated(world);
   // The member stores the new topology, but never gets as far as applying it.
@@ -128,7 +128,7 @@ test('a disk from before the change loses its old keys, even if it crashes as it
   assert.equal(outdated.running.node.engine.state(STATE_STRAY_KEYS), 0);
 });
 
-test('a disk from before the change loses its old keys, and its multi-key write reaches the new leaders', async () => {
+test('a member with a disk from before a sharding drops stale keys and delivers its hinted MSET', async () => {
   const world = await newRing();
   const { outdated, cut } = await startOutdated(world);
   await world.pass(12_000);

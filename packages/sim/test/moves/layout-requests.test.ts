@@ -53,7 +53,7 @@ function copies({ members }: ClusterWorld): number {
   return members.reduce((sum, { running }) => sum + running.node.engine.valueCount(0), 0);
 }
 
-test('blocked clients, watches, scans and expiries continue through a change in each direction', async () => {
+test('blocked clients, watches, scans and expiries keep working through unsharding and sharding', async () => {
   const world = await filledRing(3);
   const [blocked, watching] = [memberAt(world, 1).connectRaw(), memberAt(world, 2).connectRaw()];
   const at = memberAt(world, 0);
@@ -79,7 +79,7 @@ test('blocked clients, watches, scans and expiries continue through a change in 
   }
 });
 
-test('another voter finishes a change whose driver has crashed, once that member is back', async () => {
+test('another voter completes an unsharding whose initiator crashed, once that member is back', async () => {
   const world = await filledRing(3);
   await ask(world, (api) => api.changeLayout([0], 'unsharded', 0));
   await until(
@@ -117,7 +117,7 @@ test('a cancelled unsharding moves the data back, and a sharding that has taken 
   assert.match(await ask(world, (api) => api.cancel([0])), /is sharded already: undo that with torc db unshard 0/);
 });
 
-test('a member of release 0.2 prevents the change, and the ring keeps its format', async () => {
+test('a member of release 0.2 prevents unsharding, and the topology keeps its format', async () => {
   const world = await filledRing(3, ['layout-changes']);
   assert.match(await ask(world, (api) => api.setLayout([0], 'unsharded')), /a2 runs a release .*upgrade every member/);
   assert.deepEqual([world.topology.formatNumber, layoutRequestsOf(world.topology)], [2, []]);

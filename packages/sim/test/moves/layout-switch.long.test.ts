@@ -4,13 +4,13 @@ import { test } from 'node:test';
 import { runOutdatedSwitch, runSwitchingRing, SWITCH_FAULTS } from '../../src/bugs/switching-ring.ts';
 
 for (const members of [3, 5]) {
-  test(`on ${members} members, no command fails or waits for a second`, async () => {
+  test(`unsharding and sharding on ${members} members fail no command and delay none for a second`, async () => {
     const { acknowledgedWrites, violations } = await runSwitchingRing({ seed: 1, members, changes: 2, faults: [] });
     assert.deepEqual(violations, []);
     assert.ok(acknowledgedWrites >= 50, `only ${acknowledgedWrites} writes were acknowledged`);
   });
 
-  test(`on ${members} members, faults during attempts lose no write`, async () => {
+  test(`unsharding and sharding on ${members} members lose no write under faults`, async () => {
     const { attemptsGivenUp, violations } = await runSwitchingRing({
       seed: 1,
       members,
@@ -22,6 +22,6 @@ for (const members of [3, 5]) {
   });
 }
 
-test('a member that starts on a disk from before a switch gets the writes that it lacks', async () => {
+test('a member that starts on a disk from before a layout change receives the writes that it lacks', async () => {
   assert.deepEqual(await runOutdatedSwitch(1), []);
 });

@@ -6,13 +6,13 @@ import { runChangingLayout } from '../../src/bugs/changing-layout.ts';
 import { smallRing } from '../../src/bugs/small-ring.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 
-test('a database changes its layout while a client uses it, and members crash or lose their disks', async () => {
+test('resharding a mostly empty database loses no write while members crash or lose their disks', async () => {
   const { changes, violations, writes } = await runChangingLayout({ seed: 1, hasFaults: true });
   assert.deepEqual(violations, []);
   assert.ok(changes >= 3 && writes >= 10, `only ${changes} changes and ${writes} writes succeeded`);
 });
 
-test('the layout cannot change while a member runs an earlier release', async () => {
+test('a database cannot be unsharded while a member runs an earlier release', async () => {
   const { world } = smallRing(1, 'mixed releases', { racks: ['r', 'r', 'r'], partitionBits: 2 });
   const [at, old] = world.members as [SimMember, SimMember];
   old.lacks = ['databases'];

@@ -5,7 +5,7 @@ import { runRenamingRing } from '../../src/bugs/renaming-ring.ts';
 
 for (const members of [3, 5]) {
   for (const hasCrashes of [false, true]) {
-    test(`on ${members} members${hasCrashes ? ', while the leader crashes' : ''}`, async () => {
+    test(`renamed lists survive sharding on ${members} members${hasCrashes ? ' with leader crashes' : ''}`, async () => {
       for (const seed of [1, 2, 3]) {
         const { violations, relocated } = await runRenamingRing({ seed, members, hasCrashes });
         assert.deepEqual(violations, [], `seed ${seed}`);

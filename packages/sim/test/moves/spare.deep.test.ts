@@ -67,8 +67,8 @@ class Ring {
   }
 }
 
-describe('a spare', () => {
-  it('takes the third copy after a minute, so that strong writes outlast a second death, and gives it back', async () => {
+describe('a spare member', () => {
+  it('takes over replicas after a minute, so that writes survive a second crash, and returns them', async () => {
     const ring = await Ring.start('minute', 4, 60_000);
     const { story } = ring;
     const before = ring.replicas;
@@ -95,7 +95,7 @@ describe('a spare', () => {
     );
   });
 
-  it('fails no strong write while replicas move either way', async () => {
+  it('takes over and returns replicas without failing a strict write', async () => {
     const ring = await Ring.start('load', 5);
     const { story } = ring;
     const writeWhile = async (goesOn: () => boolean): Promise<void> => {
@@ -113,7 +113,7 @@ describe('a spare', () => {
   });
 
   for (const how of ['killed', 'cut off', 'restored from an old copy'] as const) {
-    it(`lets no key return that was deleted while a member was ${how}`, async () => {
+    it(`does not resurrect a key that was deleted while a member was ${how}`, async () => {
       const ring = await Ring.start(how, 4);
       const { story } = ring;
       const away = story.sim('a4');
@@ -147,7 +147,7 @@ describe('a spare', () => {
   };
   for (const way of ['out', 'home'] as const) {
     for (const [step, isReached] of Object.entries(STEPS)) {
-      it(`goes on after any member lost power on the way ${way}, when a replica was just ${step}`, async () => {
+      it(`completes ${way === 'out' ? 'a takeover' : 'a return'} if power fails once a replica is ${step}`, async () => {
         // a1 is the leader for topology changes. Each of the other nodes sends one partition and receives another.
         for (const victim of way === 'out' ? ['a1', 'a2', 'a3', 'a4'] : ['a1', 'a2', 'a3', 'a5']) {
           const ring = await Ring.start(`${way} ${step} ${victim}`, 5);
@@ -165,7 +165,7 @@ describe('a spare', () => {
     }
   }
 
-  it('takes nothing when spares are off, or when two of five members are cut off', async () => {
+  it('takes over no replica when spares are disabled, or when two of five members are isolated', async () => {
     for (const [spareAfterMs, ids] of [
       [Number.POSITIVE_INFINITY, ['a5']],
       [WAIT_MS, ['a4', 'a5']],
@@ -180,7 +180,7 @@ describe('a spare', () => {
     }
   });
 
-  it('takes nothing before every member was there once', async () => {
+  it('takes over no replica of a member that has never started', async () => {
     const members = nodesOf('a', 4).map((member) => ({ ...member, rack: 'r' }));
     const story = await Story.start({
       seed: 'early',

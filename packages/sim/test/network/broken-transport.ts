@@ -16,7 +16,7 @@ export interface Plant {
 }
 
 export const PLANTS: Readonly<Record<string, () => Plant>> = {
-  'two messages change places': () => ({
+  'two messages are reordered': () => ({
     receiving(handler) {
       let held: Uint8Array | undefined;
       let count = 0;
@@ -35,13 +35,13 @@ export const PLANTS: Readonly<Record<string, () => Plant>> = {
       });
     },
   }),
-  'a message is lost without an end': () => ({
+  'a message is lost on an open connection': () => ({
     receiving: (handler) => skipping(handler, (count) => count === 4),
   }),
-  'the last message is lost without an end': () => ({
+  'the last message is lost on an open connection': () => ({
     receiving: (handler) => skipping(handler, (count) => count === 10),
   }),
-  'a message comes twice': () => ({
+  'a message is delivered twice': () => ({
     receiving(handler) {
       let count = 0;
       return passing(handler, {
@@ -52,7 +52,7 @@ export const PLANTS: Readonly<Record<string, () => Plant>> = {
       });
     },
   }),
-  'a message is torn in two': () => ({
+  'a message is split in two': () => ({
     receiving: (handler) =>
       passing(handler, {
         received(bytes, start, end) {
@@ -62,7 +62,7 @@ export const PLANTS: Readonly<Record<string, () => Plant>> = {
         },
       }),
   }),
-  'a message after closed': () => ({
+  'a message is delivered after the closed callback': () => ({
     receiving(handler) {
       let last = new Uint8Array(0);
       return passing(handler, {
@@ -77,7 +77,7 @@ export const PLANTS: Readonly<Record<string, () => Plant>> = {
       });
     },
   }),
-  'closed twice': () => ({
+  'the closed callback runs twice': () => ({
     receiving: (handler) =>
       passing(handler, {
         closed(reason) {
@@ -86,7 +86,7 @@ export const PLANTS: Readonly<Record<string, () => Plant>> = {
         },
       }),
   }),
-  'no closed after a reset': () => ({
+  'a reset does not run the closed callback': () => ({
     receiving: (handler) =>
       passing(handler, {
         closed: (reason) => {
@@ -94,7 +94,7 @@ export const PLANTS: Readonly<Record<string, () => Plant>> = {
         },
       }),
   }),
-  'messages after close by this side': () => ({
+  'messages are delivered after a local close': () => ({
     receiving(handler) {
       let late: (() => void)[] = [];
       return passing(handler, {
@@ -113,10 +113,10 @@ export const PLANTS: Readonly<Record<string, () => Plant>> = {
       });
     },
   }),
-  'the reason is always the same': () => ({
+  'every close is reported as a reset': () => ({
     receiving: (handler) => passing(handler, { closed: () => handler.closed('reset') }),
   }),
-  'the buffer is kept': () => ({
+  'send retains the buffer of its caller': () => ({
     sending(connection) {
       const kept: { bytes: Uint8Array; start: number; end: number }[] = [];
       return {
@@ -139,15 +139,15 @@ export const PLANTS: Readonly<Record<string, () => Plant>> = {
       };
     },
   }),
-  'the whole buffer is sent': () => ({
+  'send ignores the given byte range': () => ({
     sending: (connection) => ({ send: (bytes) => connection.send(bytes, 0, bytes.length) }),
   }),
-  'empty messages vanish': () => ({
+  'empty messages are dropped': () => ({
     sending: (connection) => ({
       send: (bytes, start, end) => (start === end ? 'sent' : connection.send(bytes, start, end)),
     }),
   }),
-  'a full queue drops in silence': () => ({
+  'a full send queue drops messages silently': () => ({
     sending: (connection) => ({
       send(bytes, start, end) {
         const result = connection.send(bytes, start, end);
@@ -155,13 +155,13 @@ export const PLANTS: Readonly<Record<string, () => Plant>> = {
       },
     }),
   }),
-  'never slow': () => ({
+  'send never signals backpressure': () => ({
     sending: (connection) => ({
       send: (bytes, start, end) => noSlow(connection.send(bytes, start, end)),
     }),
   }),
-  'never drained': () => ({ receiving: (handler) => passing(handler, { drained: () => {} }) }),
-  'drained inside send': () => ({
+  'the drained callback never runs': () => ({ receiving: (handler) => passing(handler, { drained: () => {} }) }),
+  'the drained callback runs inside send': () => ({
     transport: (sound) => ({
       connect(address: string, kind: ConnectionKind, handler: ConnectionHandler) {
         const connection = sound.connect(address, kind, handler);
@@ -175,7 +175,7 @@ export const PLANTS: Readonly<Record<string, () => Plant>> = {
       },
     }),
   }),
-  'closed inside close': () => ({
+  'the closed callback runs inside close': () => ({
     transport: (sound) => ({
       connect(address: string, kind: ConnectionKind, handler: ConnectionHandler) {
         let closed = false;
@@ -193,7 +193,7 @@ export const PLANTS: Readonly<Record<string, () => Plant>> = {
       },
     }),
   }),
-  'close forgets what was sent': () => ({
+  'close discards queued messages': () => ({
     sending(connection) {
       const waiting: Uint8Array[] = [];
       let isGone = false;
@@ -214,9 +214,9 @@ export const PLANTS: Readonly<Record<string, () => Plant>> = {
       };
     },
   }),
-  'opened never comes': () => ({ receiving: (handler) => passing(handler, { opened: () => {} }) }),
-  'close of the transport ends nothing': () => ({ transport: () => ({ close: () => Promise.resolve() }) }),
-  'one may dial oneself': () => ({
+  'the opened callback never runs': () => ({ receiving: (handler) => passing(handler, { opened: () => {} }) }),
+  'closing the transport leaves its connections open': () => ({ transport: () => ({ close: () => Promise.resolve() }) }),
+  'a node can connect to its own address': () => ({
     transport: (sound) => ({
       connect(address: string, kind: ConnectionKind, handler: ConnectionHandler) {
         return sound.connect(address === 'a' ? 'nowhere' : address, kind, handler);

@@ -7,7 +7,7 @@ const CRUEL_SEEDS = 8;
 
 for (const each of TRANSPORT_CASES) {
   test(`transport: ${each.name}`, () => each.run(async () => transportBench(1)));
-  test(`transport on a cruel network: ${each.name}`, async () => {
+  test(`transport on an unreliable network: ${each.name}`, async () => {
     for (let seed = 1; seed <= CRUEL_SEEDS; seed++) {
       try {
         await each.run(async () => transportBench(seed, { isCruel: true }));

@@ -57,7 +57,7 @@ async function life(seed: number): Promise<{ hash: string; count: number; log: s
   return { hash: trace.hash(), count: lines.length, log: world.log.join('\n') };
 }
 
-test('the same seed twice', async () => {
+test('the same seed and calls produce an identical network trace', async () => {
   for (const seed of [1, 2, 3, 4]) {
     const [first, second] = [await life(seed), await life(seed)];
     assert.ok(first.count > 200, `${first.count} events`);
@@ -65,13 +65,13 @@ test('the same seed twice', async () => {
   }
 });
 
-test('another seed, another life', async () => {
+test('different seeds produce different network traces', async () => {
   const hashes = new Set<string>();
   for (let seed = 1; seed <= 10; seed++) hashes.add((await life(seed)).hash);
   assert.equal(hashes.size, 10);
 });
 
-test('a hash tells times, texts and their order apart', () => {
+test('the trace hash depends on the times, texts and order of the events', () => {
   const hashOf = (...events: [number, string][]): string => {
     const trace = new Trace(() => 0);
     for (const [timeMs, text] of events) trace.event(timeMs, text);
@@ -82,7 +82,7 @@ test('a hash tells times, texts and their order apart', () => {
   assert.equal(hashOf([1, 'a'], [2, 'b']), hashes[0]);
 });
 
-test('without a sink no text is made', () => {
+test('trace text is built only if the network has a trace sink', () => {
   const world = new World(['a', 'b']);
   world.network.trace(() => assert.fail('a text was made'));
   const heard: string[] = [];

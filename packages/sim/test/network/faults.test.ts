@@ -18,7 +18,7 @@ async function talking(world: World = new World(['a', 'b'])): Promise<World> {
   return world;
 }
 
-test('a cut that stalls loses nothing if it is healed in time', async () => {
+test('a silent network partition loses no message if it heals before the idle timeout', async () => {
   const world = await talking();
   const near = world.dial('a', 'b', 'bulk');
   await world.until('a opened');
@@ -35,7 +35,7 @@ test('a cut that stalls loses nothing if it is healed in time', async () => {
   assert.deepEqual(world.heard(), []);
 });
 
-test('a cut that stalls for long is noticed by both sides, and a dial into it times out', async () => {
+test('a long silent network partition times out both ends of a connection, and new connections', async () => {
   const world = await talking();
   world.network.cut(['a'], ['b']);
   const startMs = world.scheduler.nowMs();
@@ -50,7 +50,7 @@ test('a cut that stalls for long is noticed by both sides, and a dial into it ti
   }
 });
 
-test('a one-way cut: the deaf side notices, and its refusal reaches the other', async () => {
+test('in a one-way partition the receiving end times out, and its reset reaches the other end', async () => {
   const world = await talking();
   world.network.cutOneWay(['a'], ['b']);
   say(world.taken[0] as Connection, 'still here');
@@ -65,7 +65,7 @@ test('a one-way cut: the deaf side notices, and its refusal reaches the other', 
   assert.deepEqual(world.heard().sort(), ['a closed timed-out', 'b closed timed-out']);
 });
 
-test('a cut that refuses resets what is there and refuses what comes', async () => {
+test('a partition that rejects packets resets open connections and refuses new ones', async () => {
   const world = await talking();
   const startMs = world.scheduler.nowMs();
   const cut = world.network.cut(['a'], ['b'], 'refuse');
@@ -80,7 +80,7 @@ test('a cut that refuses resets what is there and refuses what comes', async () 
   await talking(world);
 });
 
-test('faults that overlap do not heal each other; heal takes away all', async () => {
+test('overlapping partitions are healed independently, and `heal` removes all of them', async () => {
   const world = await talking();
   const kinds: CutKind[] = ['stall', 'stall'];
   const [first, second] = kinds.map((kind) => world.network.cut(['b'], ['a'], kind));
@@ -98,7 +98,7 @@ test('faults that overlap do not heal each other; heal takes away all', async ()
   await talking(world);
 });
 
-test('a rack and a data centre are cut off as one; inside they talk', async () => {
+test('the hosts of an isolated rack or data centre can reach each other, but no other host', async () => {
   const world = new World([
     { name: 'a', rack: 'r1', dc: 'east' },
     { name: 'b', rack: 'r1', dc: 'east' },
@@ -120,7 +120,7 @@ test('a rack and a data centre are cut off as one; inside they talk', async () =
   assert.deepEqual(after, [true, true, false, false]);
 });
 
-test('kill: peers are reset soon, dials refused, and the dead hear nothing', async () => {
+test('killing a process resets its peers, refuses new connections, and calls none of its handlers', async () => {
   const world = await talking();
   const startMs = world.scheduler.nowMs();
   world.kill('b');
@@ -132,7 +132,7 @@ test('kill: peers are reset soon, dials refused, and the dead hear nothing', asy
   assert.deepEqual(world.heard(), ['a closed reset', 'a closed refused']);
 });
 
-test('power off: silence until the limit; with power again before it, a reset', async () => {
+test('peers of a powered-off host time out, or get a reset if it restarts before the timeout', async () => {
   for (const isBackSoon of [false, true]) {
     const world = await talking();
     const startMs = world.scheduler.nowMs();
@@ -148,7 +148,7 @@ test('power off: silence until the limit; with power again before it, a reset', 
   }
 });
 
-test('a process that starts again is found with its boot number, and is no heir to old connections', async () => {
+test('a restarted process presents its new boot counter, and its old connections are reset', async () => {
   const world = await talking();
   world.kill('b');
   world.start('b', 2);
@@ -160,7 +160,7 @@ test('a process that starts again is found with its boot number, and is no heir 
   assert.deepEqual(world.log, ['a closed reset', 'b< opened', 'a opened', 'b< got new']);
 });
 
-test('reset: of one kind only, and what is under way arrives or is lost by the seed', async () => {
+test('resetting bulk connections spares urgent ones, and loses a random part of the messages in flight', async () => {
   const arrived = new Set<number>();
   for (let seed = 1; seed <= 12; seed++) {
     const world = new World(['a', 'b'], { seed, settings: { pieceBytes: 256 } });
@@ -181,7 +181,7 @@ test('reset: of one kind only, and what is under way arrives or is lost by the s
   assert.ok(Math.max(...arrived) < 200, 'some were lost');
 });
 
-test('a half-open connection: one side hears at once, the other late, or when it sends', async () => {
+test('one end of a half-open connection sees the reset at once, the other later or when it sends', async () => {
   const cruelty = { ...CALM_NETWORK.cruelty, halfOpen: 1 };
   const gaps: number[] = [];
   for (let seed = 1; seed <= 8; seed++) {
@@ -205,7 +205,7 @@ test('a half-open connection: one side hears at once, the other late, or when it
   assert.ok(Math.max(...gaps) > silenceMs / 2, `the latest after ${Math.max(...gaps)} ms`);
 });
 
-test('what a handler throws escapes, and the messages after it still come', async () => {
+test('an exception in a handler propagates, and later messages are still delivered', async () => {
   const world = new World(['a', 'b']);
   const got: number[] = [];
   world.network.addHost({ name: 'c' });
@@ -224,7 +224,7 @@ test('what a handler throws escapes, and the messages after it still come', asyn
   assert.deepEqual(got, [49, 50, 51]);
 });
 
-test('a dead process that goes on for the rest of its turn reaches nobody', async () => {
+test('a killed process cannot send or connect during the rest of its event-loop turn', async () => {
   const world = await talking();
   const connection = world.taken[0] as Connection;
   world.network.kill('b');
@@ -235,7 +235,7 @@ test('a dead process that goes on for the rest of its turn reaches nobody', asyn
   assert.deepEqual(world.heard(), ['a closed reset']);
 });
 
-test('a blocked node hears late and in order, the rest of the world does not wait', async () => {
+test('a blocked node receives its messages in order when the block ends', async () => {
   const world = await talking();
   const connection = world.taken[0] as Connection;
   const clock = world.clocks.get('a');

@@ -22,7 +22,7 @@ async function timeOfMessageMs(world: World, from: string, to: string, bytes: nu
   return ms;
 }
 
-test('a message takes longer the farther it goes', async () => {
+test('latency grows from within a rack, to within a data centre, to between data centres', async () => {
   const world = new World([
     { name: 'a', ...EAST },
     { name: 'b', ...EAST },
@@ -39,7 +39,7 @@ test('a message takes longer the farther it goes', async () => {
   );
 });
 
-test('the tail is heavy and has an end', async () => {
+test('a share of the messages gets a long extra delay, which is bounded', async () => {
   const tail: Latency = { baseMs: 1, jitterMs: 0, tailShare: 0.2, tailMs: 1 };
   const world = new World(['a', 'b'], { settings: { distances: { ...FLAT, rack: tail } } });
   const times: number[] = [];
@@ -49,7 +49,7 @@ test('the tail is heavy and has an end', async () => {
   assert.ok(Math.max(...times) > 8 && Math.max(...times) <= 52, `the longest took ${Math.max(...times)} ms`);
 });
 
-test('bandwidth: a long message takes its time, on a slow link more, until it is healed', async () => {
+test('transfer time follows the bandwidth, and a slow link increases it until it is healed', async () => {
   const world = new World(['a', 'b'], { settings: { bytesPerMs: 1000, distances: FLAT, windowBytes: 1e9 } });
   const near = (ms: number, wanted: number): void => assert.ok(Math.abs(ms - wanted) < wanted * 0.05, `${ms} ms`);
   near(await timeOfMessageMs(world, 'a', 'b', 1_000_000), 1000);
@@ -60,7 +60,7 @@ test('bandwidth: a long message takes its time, on a slow link more, until it is
   near(await timeOfMessageMs(world, 'a', 'b', 1_000_000), 1000);
 });
 
-test('an urgent message passes a bulk backlog: it waits for one piece, not for all', async () => {
+test('an urgent message waits for at most one packet of a bulk transfer', async () => {
   const settings = { bytesPerMs: 1000, distances: FLAT, pieceBytes: 10_000, windowBytes: 1e9 };
   const world = new World(['a', 'b'], { settings });
   const [bulk, urgent] = [world.dial('a', 'b', 'bulk'), world.dial('a', 'b', 'urgent')];
@@ -74,7 +74,7 @@ test('an urgent message passes a bulk backlog: it waits for one piece, not for a
   assert.ok(afterMs > 1 && afterMs <= 11, `after ${afterMs} ms`);
 });
 
-test('cruel delays are of bulk only, and keep its order', async () => {
+test('random packet delays affect only bulk connections, and preserve their order', async () => {
   const cruelty = { ...CALM_NETWORK.cruelty, bulkDelays: 0.3, bulkDelayMs: 500, piecemeal: true };
   const world = new World(['a', 'b'], { settings: { cruelty } });
   const [bulk, urgent] = [world.dial('a', 'b', 'bulk'), world.dial('a', 'b', 'urgent')];
@@ -97,7 +97,7 @@ test('cruel delays are of bulk only, and keep its order', async () => {
   assert.ok(world.timeOf('b< got bulk 49') - world.timeOf('b< got urgent 49') > 200, 'bulk is late');
 });
 
-test('a cruel network breaks connections by itself', async () => {
+test('an unreliable network resets some connections at random', async () => {
   const world = new World(['a', 'b'], { settings: CRUEL_NETWORK });
   let breaks = 0;
   for (let round = 0; round < 20; round++) {

@@ -26,16 +26,16 @@ function planted(plant: () => Plant): () => TransportBench {
 }
 
 for (const [name, plant] of Object.entries(PLANTS)) {
-  test(`the suite sees: ${name}`, async () => {
+  test(`the conformance suite detects this bug: ${name}`, async () => {
     assert.notDeepEqual(await failures(planted(plant)), []);
   });
 }
 
-test('a wrapper that changes nothing passes', async () => {
+test('a transport wrapper without a bug passes the conformance suite', async () => {
   assert.deepEqual(await failures(planted(() => ({}))), []);
 });
 
-test('the suite sees: another cluster is let in', async () => {
+test('the conformance suite detects this bug: a peer of another cluster is accepted', async () => {
   const failed = await failures(() => {
     const bench = transportBench(1);
     return { ...bench, open: (node, { clusterId: _, ...changes } = {}) => bench.open(node, changes) };

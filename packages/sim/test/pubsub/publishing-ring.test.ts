@@ -28,7 +28,7 @@ async function ask({ world }: SmallRing, member: SimMember, command: string): Pr
   return textOf(connection.received[0] ?? null);
 }
 
-test('messages keep their order, arrive at most once, and follow the commit', async () => {
+test('under faults, messages arrive in order, at most once, and only after their write commits', async () => {
   const first = Number(process.env['TORC_SEED'] ?? 1);
   for (let seed = first; seed < first + Number(process.env['TORC_PUBSUB_SEEDS'] ?? 1); seed += 1) {
     const { violations, heard } = await runPublishingRing(seed, []);
@@ -73,7 +73,7 @@ test('a restarted node learns the subscriber counts and the event classes, and a
   assert.equal(await ask(ring, third, 'CONFIG GET notify-keyspace-events'), 'notify-keyspace-events xE');
 });
 
-test('a member that starts for the first time gets the event classes', async () => {
+test('a member that starts for the first time learns the notify-keyspace-events setting', async () => {
   const ring = newRing();
   const [first, , late] = ring.nodes;
   await ring.world.start([late.id]);
@@ -83,7 +83,7 @@ test('a member that starts for the first time gets the event classes', async () 
   assert.equal(await ask(ring, late, 'CONFIG GET notify-keyspace-events'), 'notify-keyspace-events xE');
 });
 
-test('one subscription hears each expired key of the ring once', async () => {
+test('one subscriber receives exactly one event for each key that expires anywhere in the ring', async () => {
   const ring = newRing();
   const [first, second] = ring.nodes;
   await ring.world.start();
@@ -99,7 +99,7 @@ test('one subscription hears each expired key of the ring once', async () => {
   assert.deepEqual(subscriber.received.slice(1).map(textOf).sort(), expected.sort());
 });
 
-test('the leader and the other nodes send the events of Redis, however an expiry is discovered', async () => {
+test('every node emits the same keyspace events as Redis, however an expiry is discovered', async () => {
   const ring = newRing();
   const [first] = ring.nodes;
   await ring.world.start();

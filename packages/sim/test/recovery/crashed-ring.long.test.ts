@@ -5,7 +5,7 @@ import { runCrashedRing } from '../../src/bugs/crashed-ring.ts';
 
 const SEEDS = [1, 2, 3, 5];
 
-test('replicas are equal after crashes, whichever way they catch up', async () => {
+test('replicas converge after crashes under load, by each of the catch-up methods', async () => {
   const reached = new Set<string>();
   for (const seed of SEEDS) {
     const result = await runCrashedRing(seed, []);

@@ -38,7 +38,7 @@ async function repaired(story: Story, ...ids: readonly string[]): Promise<void> 
 
 for (const copies of [3, 2]) {
   for (const asked of ['the leader', 'a follower']) {
-    test(`${copies} copies, damage at the leader: a client of ${asked} gets the value from the next leader`, async () => {
+    test(`with ${copies} replicas and a corrupt leader, a client of ${asked} reads from the next leader`, async () => {
       const story = await startRing('leader', { copies });
       const [leader = '', follower = ''] = story.replicas(KEY);
       await damage(story, leader, rangeOfKey(KEY));
@@ -51,7 +51,7 @@ for (const copies of [3, 2]) {
   }
 }
 
-test('a follower takes a write over a damaged record, and is rebuilt while the first voter is down', async () => {
+test('a follower accepts a write over a corrupt record, and is rebuilt while the first voter is down', async () => {
   const story = await startRing('follower');
   story.sim('a1').crash('process');
   await assertRead(story, 'a2', 'a');
@@ -66,7 +66,7 @@ test('a follower takes a write over a damaged record, and is rebuilt while the f
   await writeAll(story, 'a2', 'b');
 });
 
-test('reads at level one at a damaged follower give the value all the while', async () => {
+test('reads at level one on a corrupt follower keep returning the value while it is rebuilt', async () => {
   const story = await startRing('one');
   const follower = story.replicas(KEY)[1] as string;
   await damage(story, follower, rangeOfKey(KEY));
@@ -77,7 +77,7 @@ test('reads at level one at a damaged follower give the value all the while', as
   assert.ok(story.probe.counts.has('damage-given-up'));
 });
 
-test('both followers are damaged, and the leader restarts: all are rebuilt', async () => {
+test('two corrupt followers are both rebuilt, even if their leader restarts', async () => {
   const story = await startRing('both');
   const [leader = '', ...followers] = story.replicas(KEY);
   for (const id of followers) await damage(story, id, rangeOfKey(KEY));
@@ -88,7 +88,7 @@ test('both followers are damaged, and the leader restarts: all are rebuilt', asy
   for (const id of followers) assertHeld(story, id, 'a');
 });
 
-test('a damaged replica gives no vote to one that lacks what it had acknowledged', async () => {
+test('a corrupt replica does not vote for a candidate that lacks writes which it acknowledged', async () => {
   const story = await startRing('witness', { partitionBits: 0 });
   const [leader = '', damaged = '', away = ''] = story.replicas(KEY);
   story.sim(away).crash('process');
@@ -106,7 +106,7 @@ test('a damaged replica gives no vote to one that lacks what it had acknowledged
   await assertRead(story, away, 'b');
 });
 
-test('a leader that meets damage while it rebuilds a lost disk hands over', async () => {
+test('a leader that finds corruption while it rebuilds a lost disk is repaired, as is that disk', async () => {
   const story = await startRing('page', { partitionBits: 0 });
   const [leader = '', , lost = ''] = story.replicas(KEY);
   await damage(story, leader, rangeOfKey(KEY));
@@ -115,7 +115,7 @@ test('a leader that meets damage while it rebuilds a lost disk hands over', asyn
   for (const id of [leader, lost]) assertHeld(story, id, 'a');
 });
 
-test('a follower with many damaged blocks that nobody has read is rebuilt all the same', async () => {
+test('a follower with many corrupt blocks is fully rebuilt after a read has found one of them', async () => {
   const story = await startRing('many', { partitionBits: 0 });
   const follower = story.replicas(KEY)[1] as string;
   await damage(story, follower, bucketRange(LATEST));
@@ -124,7 +124,7 @@ test('a follower with many damaged blocks that nobody has read is rebuilt all th
   assertHeld(story, follower, 'a');
 });
 
-test('damaged marks are written anew by a running node', async () => {
+test('a running node rewrites its corrupt replication metadata', async () => {
   const story = await startRing('marks', { partitionBits: 0 });
   await damage(story, 'a2', bucketRange(LEADER_BUCKET));
   // Read until no more corruption is reported. This finds the corrupt blocks one at a time, as the scrubber would.
@@ -147,7 +147,7 @@ test('damaged marks are written anew by a running node', async () => {
   assertHeld(story, 'a2', 'a');
 });
 
-test('a node that starts with damaged marks is rebuilt like a lost disk', async () => {
+test('a node that starts with corrupt replication metadata is rebuilt as after a lost disk', async () => {
   const story = await startRing('marks at start');
   await damage(story, 'a2', bucketRange(LEADER_BUCKET));
   await restart(story, 'a2');
@@ -155,7 +155,7 @@ test('a node that starts with damaged marks is rebuilt like a lost disk', async 
   assertHeld(story, 'a2', 'a');
 });
 
-test('a single copy answers damaged for good, and serves its other keys', async () => {
+test('with a single replica, a corrupt key keeps answering DAMAGED, and other keys stay readable', async () => {
   const story = await startRing('single', { copies: 1, partitionBits: 0 });
   await damage(story, story.leader(KEY) as string, rangeOfKey(KEY));
   assert.equal((await story.read('a2', KEY, 'quorum')).code, 'DAMAGED');

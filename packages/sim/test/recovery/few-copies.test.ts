@@ -35,7 +35,7 @@ async function recover(story: Story): Promise<string | undefined> {
   return plan.step;
 }
 
-test('one copy outlives a restart; after a lost disk its partitions are empty and take writes', async () => {
+test('a single replica survives a restart, and after a lost disk is empty but accepts writes', async () => {
   const story = await startRing('one', { copies: 1 });
   await restart(story, 'a2');
   await assertRead(story, 'a1', 'a');
@@ -47,7 +47,7 @@ test('one copy outlives a restart; after a lost disk its partitions are empty an
   await writeAll(story, 'a1', 'b');
 });
 
-test('two copies need both for a write, and each rebuilds the other', async () => {
+test('with two replicas, a strict write needs both, and each can rebuild the other', async () => {
   const story = await startRing('two', { nodes: 2, copies: 2 });
   story.sim('a2').crash('process');
   assert.notEqual((await story.write('a1', 'other', 'b', 'strict')).outcome, 'applied');
@@ -58,7 +58,7 @@ test('two copies need both for a write, and each rebuilds the other', async () =
   }
 });
 
-test('three of five disks are lost: after the operator agrees, the better of the two copies is kept', async () => {
+test('after three of five disks are lost, operator recovery keeps the newer surviving replica', async () => {
   const story = await startRing('five', { nodes: 5, copies: 5, partitionBits: 0 });
   const [behind = '', ahead = '', ...lost] = story.replicas('key-0');
   story.sim(behind).crash('process');
@@ -72,7 +72,7 @@ test('three of five disks are lost: after the operator agrees, the better of the
   for (const id of story.replicas('key-0')) assertHeld(story, id, 'b');
 });
 
-test('no sound copy is left: after the operator agrees, the replicas merge what they have', async () => {
+test('when every replica is corrupt, operator recovery merges their readable keys', async () => {
   const story = await startRing('merge', { nodes: 2, copies: 2, partitionBits: 0 });
   const inOrder = KEYS.toSorted((a, b) => Buffer.compare(rangeOfKey(a).from, rangeOfKey(b).from));
   const damaged = [

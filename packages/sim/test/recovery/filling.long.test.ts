@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runFilledReplica } from '../../src/bugs/filled-replica.ts';
 
-test('an empty replica is filled with tables while clients write, and needs no comparison', async () => {
+test('an empty replica is rebuilt from table files under writes, without a Merkle tree comparison', async () => {
   const { reached, violations } = await runFilledReplica({ seed: 1 });
   assert.deepEqual(violations, []);
   assert.equal(reached.get('range-imported'), 8, 'two buckets of four partitions');
   assert.equal(reached.get('trees: a copy has only what differs'), undefined);
 });
 
-test('a fill goes on after crashes of either side', async () => {
+test('a rebuild from table files completes after crashes of the sender or the receiver', async () => {
   for (const seed of [1, 2, 3]) {
     const { reached, violations } = await runFilledReplica({ seed, crashes: 3 });
     assert.deepEqual(violations, [], `seed ${seed}`);

@@ -32,7 +32,7 @@ function numbersAt(story: Story, id: string): number[] {
   return story.node(id).ring.topology.classes.flatMap(({ placements }) => placements.map(({ number }) => number));
 }
 
-test('the authority rebuilds disks, and then hands over', async (t) => {
+test('the fixed authority lets lost disks be rebuilt, and later hands the topology to the voters', async (t) => {
   const { story, allowHandOver } = await ringWithAuthority(t, 'upgrade');
   for (const id of ['a2', 'a1']) {
     await restart(story, id);
@@ -56,7 +56,7 @@ test('the authority rebuilds disks, and then hands over', async (t) => {
   await assertRead(story, 'a1', 'a');
 });
 
-test('the voters make no document while the authority is down', async (t) => {
+test('the voters do not change the topology while the fixed authority is down', async (t) => {
   const { story, allowHandOver } = await ringWithAuthority(t, 'authority down', 5);
   const { epoch } = story.node('a2').ring;
   story.sim('a1').crash('process');
@@ -69,7 +69,7 @@ test('the voters make no document while the authority is down', async (t) => {
   assertHeld(story, 'a5', 'a');
 });
 
-test('an operator replaces an authority that is gone for good', async (t) => {
+test('an operator can replace a fixed authority that is permanently down', async (t) => {
   const { story, allowHandOver } = await ringWithAuthority(t, 'authority gone');
   story.sim('a1').crash('process');
   allowHandOver();
@@ -80,7 +80,7 @@ test('an operator replaces an authority that is gone for good', async (t) => {
   await assertRead(story, 'a3', 'a');
 });
 
-test('an authority that lost its disk waits for the one member that heard of its hand-over', async (t) => {
+test('a fixed authority that lost its disk waits for the only member that knows of its hand-over', async (t) => {
   const { story, allowHandOver } = await ringWithAuthority(t, 'half handed over', 5);
   const { epoch } = story.node('a1').ring;
   let cut: { heal(): void } | undefined;
@@ -98,7 +98,7 @@ test('an authority that lost its disk waits for the one member that heard of its
   assert.deepEqual(agreeing(story), FIVE);
 });
 
-test('an authority that lost its disk gives no number again that only its disk had', async (t) => {
+test('a fixed authority that lost its disk does not reuse placement numbers that only it knew', async (t) => {
   const { story } = await ringWithAuthority(t, 'twice');
   const { epoch } = story.node('a1').ring;
   let cut: { heal(): void } | undefined;

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Gathering } from '@torc/cluster/balancing/gathering';
 import { assertRead, leadsOf, startRing, underLoad } from './ring.ts';
 
-test('leaders gather at the only node with clients, and spread when other nodes get clients', async (t) => {
+test('leadership moves to the only node with clients, and spreads again when others get clients', async (t) => {
   // Count each command as a hundred. Simulating the real load would take a minute.
   const { review, served } = Object.getOwnPropertyDescriptors(Gathering.prototype);
   t.mock.method(Gathering.prototype, 'served', function (this: Gathering, node: number, commands: number) {

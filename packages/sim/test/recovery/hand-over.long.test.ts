@@ -27,7 +27,7 @@ test('a new ring is led by its preferred replicas, also when one of them starts 
 });
 
 for (const nodes of [3, 5]) {
-  test(`one of ${nodes} nodes stops: no request fails, and none waits for an election`, async () => {
+  test(`stopping one of ${nodes} nodes fails no request, and none waits for an election`, async () => {
     const story = await startRing('stop', { nodes, partitionBits: 3 });
     const longestMs = await underLoad(story, ['a1', 'a3'], async () => {
       await stopMs(story, 'a2');
@@ -37,7 +37,7 @@ for (const nodes of [3, 5]) {
   });
 }
 
-test('a whole ring stops without waiting for successors', async () => {
+test('stopping all nodes does not wait for leadership transfers', async () => {
   const story = await startRing('all');
   assert.ok((await stopMs(story, 'a1', 'a2', 'a3')) < 300);
   await start(story, 'a1', 'a2', 'a3');
@@ -45,7 +45,7 @@ test('a whole ring stops without waiting for successors', async () => {
   for (const id of ['a1', 'a2', 'a3']) assert.ok((await stopMs(story, id)) < 300, id);
 });
 
-test('the hand-over of a stop ends in time when the followers are silent', async () => {
+test('the leadership transfer at shutdown times out when the followers are unreachable', async () => {
   const story = await startRing('silent');
   story.cutOff('a2');
   const { scheduler } = story.world;
@@ -54,7 +54,7 @@ test('the hand-over of a stop ends in time when the followers are silent', async
   assert.ok(scheduler.nowMs() - beganMs < 1600);
 });
 
-test('a preferred replica gets its partitions back after ten seconds, and no request fails', async () => {
+test('a restarted preferred replica regains leadership after ten seconds, and no request fails', async () => {
   const story = await startRing('back');
   const spread = leadsOf(story).join();
   story.sim('a2').crash('process');
@@ -68,7 +68,7 @@ test('a preferred replica gets its partitions back after ten seconds, and no req
   assert.ok(longestMs < LEASE_MS, `${longestMs} ms`);
 });
 
-test('partitions return 64 at a time', async (t) => {
+test('leadership returns to a preferred replica in batches of 64 partitions', async (t) => {
   const story = await Story.start({ seed: 'many', members: nodesOf('a', 2), copies: 2, partitionBits: 8 });
   await story.until(() => leadsOf(story).join() === '128,128');
   // With one of two disks full, no majority has free space. The full node then leads all partitions.
@@ -83,7 +83,7 @@ test('partitions return 64 at a time', async (t) => {
 });
 
 for (const moment of ['handOver', 'stepDown'] as const) {
-  test(`a successor that falls silent at ${moment} holds no partition`, async (t) => {
+  test(`a successor that crashes at ${moment} of a leadership transfer delays requests under 1 s`, async (t) => {
     const story = await startRing(moment, { partitionBits: 0 });
     const [preferred = '', ...others] = story.replicas('key-0');
     await stopMs(story, preferred);
@@ -106,7 +106,7 @@ for (const moment of ['handOver', 'stepDown'] as const) {
 }
 
 for (const isBehind of [false, true]) {
-  test(`a replica that is ${isBehind ? 'behind' : 'level'} and asks for votes deposes no idle leader`, async (t) => {
+  test(`vote requests of a ${isBehind ? 'lagging' : 'caught-up'} replica do not depose an idle leader`, async (t) => {
     const story = await startRing('idle', { partitionBits: 0 });
     const [leader = '', , away = ''] = story.replicas('key-0');
     story.sim(away).crash('process');

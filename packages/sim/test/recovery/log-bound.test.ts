@@ -20,7 +20,7 @@ async function restart(story: Story, members: readonly SimMember[]): Promise<voi
   await story.world.settle(Promise.all(members.map((member) => member.start())));
 }
 
-test('the log stays small while some partitions have no majority, and they recover afterwards', async () => {
+test('the commit log stays bounded while some partitions have no majority, and they recover later', async () => {
   const story = await Story.start({ seed: 1, members: nodesOf('a', 5), copies: 3, partitionBits: 3 });
   const { world } = story;
   for (const key of KEYS) await story.write('a1', key, 'before', 'all');
@@ -52,7 +52,7 @@ test('the log stays small while some partitions have no majority, and they recov
   assert.equal(story.probe.counts.get('leader: a follower is copied'), copied, 'no copy had to be rebuilt');
 });
 
-test('a ring that crashes and restarts with much smaller memtables keeps its copies', async () => {
+test('a ring that crashes and restarts with much smaller memtables keeps its data', async () => {
   const story = await Story.start({ seed: 1, members: nodesOf('a', 3), copies: 3, partitionBits: 1 });
   const { members } = story.world;
   for (const member of members) member.engineOptions = { memtableBytes: 1 << 20, logBytes: 1 << 20 };

@@ -34,7 +34,7 @@ async function writeWithoutA1(story: Story): Promise<DiskImage> {
   return copy;
 }
 
-test('a lost disk is rebuilt under one new placement number, and no request fails for it', async () => {
+test('a lost disk is rebuilt with one increment of the placement numbers, and no request fails', async () => {
   const story = await startRing('lost');
   const before = numbersAt(story, 'a1');
   story.sim('a3').loseDisk();
@@ -52,7 +52,7 @@ test('a lost disk is rebuilt under one new placement number, and no request fail
   assert.equal(story.node('a3').leaders.counts.catchUps.get('complete'), 4);
 });
 
-test('a node with a new disk never reads a key as absent', async () => {
+test('a node with an empty disk never reports an existing key as absent while it is rebuilt', async () => {
   const story = await startRing('absent');
   await replaceDisks(story, 'a3');
   for (let n = 0; !isCaughtUp(story); n += 1) {
@@ -62,7 +62,7 @@ test('a node with a new disk never reads a key as absent', async () => {
 });
 
 for (const how of ['lost', 'an old copy']) {
-  test(`a disk that is ${how} gives no vote to a replica that missed a write`, async () => {
+  test(`a node whose disk is ${how} does not vote for a replica that missed a write`, async () => {
     const story = await startRing(how, ONE_VOTER);
     const copy = await writeWithoutA1(story);
     story.sim('a2').crash('process');
@@ -77,7 +77,7 @@ for (const how of ['lost', 'an old copy']) {
   });
 }
 
-test('an old copy that began alone is found out before it votes', async () => {
+test('a node that starts isolated on an outdated disk is detected before it votes', async () => {
   const story = await startRing('late', ONE_VOTER);
   const copy = await writeWithoutA1(story);
   story.sim('a2').crash('process');
@@ -94,7 +94,7 @@ test('an old copy that began alone is found out before it votes', async () => {
   await assertRead(story, 'a3', 'b');
 });
 
-test('an old copy that crashes at any step of giving up its marks does not believe them afterwards', async () => {
+test('a node with an outdated disk stays untrusted after a crash at any step of discarding its state', async () => {
   const story = await startRing('half-way', { ...ONE_VOTER, partitionBits: 0 });
   const copy = await writeWithoutA1(story);
   story.sim('a2').crash('process');
@@ -115,7 +115,7 @@ test('an old copy that crashes at any step of giving up its marks does not belie
   assert.ok(step > 5);
 });
 
-test('keys that were deleted since an old copy was taken stay deleted', async () => {
+test('deleted keys stay deleted when a node restarts on a disk image from before the delete', async () => {
   const story = await startRing('deleted');
   const copy = story.sim('a3').copyDisk();
   await restart(story, 'a3');
@@ -126,7 +126,7 @@ test('keys that were deleted since an old copy was taken stay deleted', async ()
   for (const key of KEYS) assert.deepEqual(story.held('a3', key), []);
 });
 
-test('a start that lost nothing changes no placement', async () => {
+test('a restart without data loss does not change the topology', async () => {
   const story = await startRing('nothing');
   const { epoch } = story.node('a1').ring;
   for (const how of ['process', 'random', 'dropped'] as const) {
@@ -137,7 +137,7 @@ test('a start that lost nothing changes no placement', async () => {
   assert.equal(story.node('a1').ring.epoch, epoch);
 });
 
-test('all disks are replaced one after the other, and rebuilt nodes lead', async () => {
+test('replacing every disk in turn loses no data, and the rebuilt nodes can lead', async () => {
   const story = await startRing('replaced');
   for (const id of ['a3', 'a2', 'a3', 'a1']) {
     await restart(story, id);
@@ -149,7 +149,7 @@ test('all disks are replaced one after the other, and rebuilt nodes lead', async
   await assertRead(story, 'a1', 'a');
 });
 
-test('a lost disk waits for a majority of voters without writing files, and is not suspected a second time', async (t) => {
+test('a node with a lost disk waits for a majority of voters without repeatedly writing files', async (t) => {
   const story = await startRing('no majority', { partitionBits: 0 });
   story.sim('a1').crash('process');
   await replaceDisks(story, 'a3');
@@ -179,7 +179,7 @@ for (const [beforeHours, afterHours] of [
   });
 }
 
-test('no placement number is given without a majority of the voters', async () => {
+test('a node with a lost disk is not rebuilt without a majority of the voters', async () => {
   const story = await startRing('minority', { nodes: 5 });
   const { epoch } = story.node('a1').ring;
   const cut = story.cutOff('a1', 'a2');

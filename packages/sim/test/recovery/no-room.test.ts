@@ -15,7 +15,7 @@ function fill(t: TestContext, story: Story, id: string): () => void {
   return () => mock.restore();
 }
 
-test('a leader whose disk is full hands over, and leads again only when it has room', async (t) => {
+test('a leader with a full disk transfers leadership, and regains it only when it has free space', async (t) => {
   const story = await startRing('full leader');
   const makeRoom = fill(t, story, 'a1');
   await story.until(() => leadsOf(story)[0] === 0, 100);
@@ -30,7 +30,7 @@ for (const full of [
   ['a2', 'a3'],
   ['a1', 'a2', 'a3'],
 ]) {
-  test(`with ${full.length} of 3 disks full writes are refused before they run; reads and deletes go on`, async (t) => {
+  test(`with ${full.length} of 3 disks full, writes fail with DISKFULL, but reads and deletes work`, async (t) => {
     const story = await startRing('full majority');
     const makeRoom = full.map((id) => fill(t, story, id));
     await story.world.pass(200);
@@ -46,7 +46,7 @@ for (const full of [
 }
 
 for (const [at, role] of ['leader', 'follower'].entries()) {
-  test(`a ${role} whose disk takes no byte more holds nobody up, and catches up later`, async () => {
+  test(`a ${role} whose disk rejects every write does not block clients, and catches up later`, async () => {
     const story = await startRing('no byte', { partitionBits: 0 });
     const [full = '', other = ''] = story.replicas('key-0').slice(at);
     story.sim(full).disk.capacityBytes = 0;

@@ -7,7 +7,7 @@ function ring(): Promise<Story> {
   return Story.start({ seed: 1, members: nodesOf('a', 3), copies: 3 });
 }
 
-test('peers connect to a node as soon as it is back, however long it was away', async () => {
+test('peers reconnect to a restarted node at once, even after a long downtime', async () => {
   const story = await ring();
   const away = story.sim('a3');
   away.crash('process');
@@ -16,7 +16,7 @@ test('peers connect to a node as soon as it is back, however long it was away', 
   await story.until(() => ['a1', 'a2'].every((id) => story.node(id).peers.isConnected(away.actor)), 150);
 });
 
-test('commands keep their replies through many restarts in a row', async () => {
+test('increments in flight get their replies through 24 consecutive leader crashes', async () => {
   const story = await ring();
   const increment = { kind: 'increment', db: LATEST, key: 'n', level: 'strict', isPlain: false } as const;
   for (let kills = 0; kills < 24; kills += 1) {

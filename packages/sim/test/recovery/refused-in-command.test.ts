@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
 import { nodesOf, Story } from '../cluster/story.ts';
 
-test('a command writes nothing behind a refused batch, since no append would have it', async () => {
+test('after the disk rejects a batch, the running command writes nothing and is left to the next leader', async () => {
   const story = await Story.start({ seed: 1, members: nodesOf('a', 3), copies: 3 });
   await story.world.pass(2000);
   await story.write('a1', 'k', 'v', 'all');

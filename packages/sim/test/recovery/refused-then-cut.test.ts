@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { LeaderRing } from '@torc/node/replication/leader-ring';
 import { nodesOf, Story } from '../cluster/story.ts';
 
-test('a follower whose connection ends just after its disk refused an append is given that write again', async () => {
+test('a follower that disconnects just after its disk rejected an append receives that write again', async () => {
   const story = await Story.start({ seed: 'refused', members: nodesOf('a', 3), copies: 3 });
   const { world } = story;
   await world.pass(1000);

@@ -70,7 +70,7 @@ function termsAt(story: Story, id: string): Term[] {
 
 for (const seed of [1, 2, 3]) {
   for (const lateMs of [0, 8000]) {
-    test(`replicas are equal when the newest backup starts ${lateMs} ms after the others: seed ${seed}`, async () => {
+    test(`replicas converge if the newest backup starts ${lateMs} ms after the others, seed ${seed}`, async () => {
       const story = await restoredRing(`restore ${seed}`, (ring) => writeAll(ring, 'a1', 'b'));
       await start(story, 'a1', 'a2');
       await story.world.pass(lateMs);
@@ -102,7 +102,7 @@ test('a delete that only the newest backup has takes effect on all replicas', as
   for (const key of KEYS) assert.deepEqual(story.held('a1', key), [], key);
 });
 
-test('a restored ring reuses no term, though leaders changed between the backups', async () => {
+test('a restored ring reuses no term, even if the leaders changed between the backups', async () => {
   let before: Term[] = [];
   const story = await restoredRing('elections between', async (ring) => {
     for (const id of ALL) {
@@ -121,7 +121,7 @@ test('a restored ring reuses no term, though leaders changed between the backups
   await assertRead(story, 'a1', 'b');
 });
 
-test('a member without a backup is filled by the restored ones', async () => {
+test('a member without a backup is rebuilt from the restored members', async () => {
   const story = await restoredRing('one backup missing', (ring) => writeAll(ring, 'a1', 'b'));
   story.sim('a2').loseDisk();
   await start(story, 'a1', 'a2');
@@ -131,7 +131,7 @@ test('a member without a backup is filled by the restored ones', async () => {
   assertHeld(story, 'a2', 'b');
 });
 
-test('a single member that is restored into a running ring does not vote without the writes that it acknowledged', async () => {
+test('a single member that is restored into a running ring does not vote before it is rebuilt', async () => {
   const story = await startRing('single member');
   const backup = await backUp(story, 'a1');
   story.sim('a3').crash('process');
@@ -147,7 +147,7 @@ test('a single member that is restored into a running ring does not vote without
   assertHeld(story, 'a1', 'b');
 });
 
-test('a power failure at any disk operation of the first start does not hide the restore', async () => {
+test('a restore is still detected after a power failure at any disk operation of the first start', async () => {
   const story = await startRing('interrupted start');
   const backups = [await backUp(story, 'a1'), await backUp(story, 'a2')];
   await writeAll(story, 'a1', 'b');
@@ -169,7 +169,7 @@ test('a power failure at any disk operation of the first start does not hide the
   }
 });
 
-test('a disk snapshot counts as restored when the operator adds the marker', async () => {
+test('a disk snapshot is treated as a restored backup if it has the cluster/restored marker file', async () => {
   const story = await startRing('snapshots');
   const images = ['a1', 'a2'].map((id) => story.sim(id).copyDisk());
   await writeAll(story, 'a1', 'b');

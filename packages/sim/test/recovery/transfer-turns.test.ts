@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodesOf, Story } from '../cluster/story.ts';
 
-test('a leader does not inspect the tables of all partitions in one turn', async (t) => {
+test('a leader spreads the start of a rebuild over many event-loop turns', async (t) => {
   const story = await Story.start({ seed: 'transfer turns', members: nodesOf('a', 3), copies: 3, partitionBits: 6 });
   const { random, world } = story;
   const [leader, emptied] = [story.sim('a1'), story.sim('a3')];

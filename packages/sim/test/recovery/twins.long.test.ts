@@ -36,7 +36,7 @@ async function startTwin(story: Story, host: string, image: DiskImage): Promise<
 }
 
 for (const isCutOff of [true, false]) {
-  test(`the first process stops ${isCutOff ? 'when it is no longer cut off' : 'though its connections were open'}`, async () => {
+  test(`a node stops when its duplicate joins, ${isCutOff ? 'once it reconnects' : 'although it is connected'}`, async () => {
     const story = await startRing(`twin ${isCutOff}`);
     const { epoch } = story.node('a1').ring;
     story.world.network.addHost({ name: 'twin' });
@@ -55,7 +55,7 @@ for (const isCutOff of [true, false]) {
   });
 }
 
-test('two copies that start at once, and are first accepted by different peers, do not both keep running', async () => {
+test('of two duplicates of a node that are first accepted by different peers, at least one stops', async () => {
   const story = await startRing('two twins');
   const { network } = story.world;
   const image = story.sim('a3').copyDisk();
@@ -68,7 +68,7 @@ test('two copies that start at once, and are first accepted by different peers, 
   await story.until(() => twins.some(({ errors }) => errors.length > 0), 30_000);
 });
 
-test('no member stops because it reconnects, or because a peer restarts or goes back to an old disk', async () => {
+test('reconnects, restarts and an outdated disk are not mistaken for a duplicate node', async () => {
   const story = await startRing('no twin');
   const old = story.sim('a2').copyDisk();
   for (const id of ['a1', 'a2', 'a3']) await restart(story, id);

@@ -24,7 +24,7 @@ function isRebuilt(story: Story, id: string): boolean {
 }
 
 for (const nodes of [4, 5]) {
-  test(`a lost disk is rebuilt while the former authority is down, among ${nodes} members`, async () => {
+  test(`a lost disk is rebuilt while the first voter is down, in a ring of ${nodes} members`, async () => {
     const story = await startRing('former authority', { nodes, copies: nodes === 4 ? 4 : 5 });
     const lost = `a${nodes}`;
     story.sim('a1').crash('process');
@@ -42,7 +42,7 @@ for (const nodes of [4, 5]) {
   });
 }
 
-test('an idle ring holds no election, and a change that changes nothing writes no file', async (t) => {
+test('an idle ring and an empty topology change write no cluster state file', async (t) => {
   const story = await startRing('idle');
   const created = story.world.members.map(({ disk }) => t.mock.method(disk, 'create'));
   await story.world.pass(10_000);
@@ -54,7 +54,7 @@ test('an idle ring holds no election, and a change that changes nothing writes n
   );
 });
 
-test('a voter with a lost disk makes no majority with one that missed a change', async () => {
+test('a voter that lost its disk cannot form a majority with a voter that missed a change', async () => {
   const story = await startRing('missed');
   story.sim('a1').crash('process');
   assert.equal(await reweigh(story, 'a2', 7), true);
@@ -69,7 +69,7 @@ test('a voter with a lost disk makes no majority with one that missed a change',
   assert.equal(story.node('a3').ring.member(1)?.weight, 7);
 });
 
-test('a proposal that a majority accepted outlives its leader, and a restart of the voters', async (t) => {
+test('a proposal that a majority accepted survives a crash of its proposer and of all voters', async (t) => {
   const story = await startRing('open');
   const { ring } = story.node('a1');
   t.mock.method(ring, 'adopt', ({ epoch }: { epoch: number }) => Promise.resolve(epoch <= ring.epoch));
@@ -84,7 +84,7 @@ test('a proposal that a majority accepted outlives its leader, and a restart of 
   assert.deepEqual(texts, ['a1: a1 has weight 7', 'a2: a1 has weight 8']);
 });
 
-test('the only voter of two members loses its disk, and gives no epoch again that only it knew', async () => {
+test('a sole voter that loses its disk does not reuse the epochs that only it knew', async () => {
   const story = await startRing('only voter', { nodes: 2, copies: 2 });
   const { epoch } = story.node('a1').ring;
   story.sim('a2').crash('process');
@@ -97,7 +97,7 @@ test('the only voter of two members loses its disk, and gives no epoch again tha
   await assertRead(story, 'a1', 'a');
 });
 
-test('when most voters lost their disks, the topology waits for every member', async () => {
+test('after most voters lose their disks, topology changes wait until every member is up', async () => {
   const story = await startRing('most lost', { nodes: 4, copies: 4 });
   assert.equal(await reweigh(story, 'a1', 7), true);
   story.sim('a4').crash('process');
@@ -109,7 +109,7 @@ test('when most voters lost their disks, the topology waits for every member', a
   assert.equal(story.node('a1').ring.member(1)?.weight, 7);
 });
 
-test('an operator replaces a majority of voters that is gone, and no fewer', async () => {
+test('an operator can replace lost voters only if a majority of them is down', async () => {
   const story = await startRing('gone', { nodes: 6 });
   const { world } = story;
   const { changes } = story.node('a6');

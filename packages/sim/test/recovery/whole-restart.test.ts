@@ -22,7 +22,7 @@ async function startAll(story: Story): Promise<void> {
 }
 
 for (const seed of [1, 2, 3]) {
-  test(`after clean stops no replica is compared or copied: seed ${seed}`, async () => {
+  test(`after a clean restart of all nodes, no replica is compared or copied, seed ${seed}`, async () => {
     const story = await startRing(`whole restart ${seed}`);
     const before = copiesIn(story);
     await stop(story, ...ALL);
@@ -54,7 +54,7 @@ async function flushedRing(seed: string): Promise<Story> {
 }
 
 for (const seed of [1, 2]) {
-  test(`after crashes of all nodes no replica is compared or copied: seed ${seed}`, async () => {
+  test(`after a crash of all nodes, no replica is compared or copied, seed ${seed}`, async () => {
     const story = await flushedRing(`whole crash ${seed}`);
     const before = copiesIn(story);
     await writeAll(story, 'a1', 'b');
@@ -71,7 +71,7 @@ for (const seed of [1, 2]) {
   });
 }
 
-test('a node that stopped before the last writes gets them', async () => {
+test('a node that stopped before the last writes receives them after a restart of all nodes', async () => {
   const story = await startRing('stopped early');
   await stop(story, 'a3');
   await writeAll(story, 'a1', 'b');
@@ -81,7 +81,7 @@ test('a node that stopped before the last writes gets them', async () => {
   assertHeld(story, 'a3', 'b');
 });
 
-test('the note of a clean stop says nothing of later writes', async () => {
+test('state saved at an earlier clean stop does not hide later writes from a lagging replica', async () => {
   const story = await startRing('outdated note');
   await stop(story, ...ALL);
   await startAll(story);

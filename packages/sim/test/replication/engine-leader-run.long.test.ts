@@ -9,7 +9,7 @@ import { ringOf } from '../../src/replication/rings.ts';
 
 const SEEDS = 5;
 
-test('crashes and power cuts take nothing from engines that was acknowledged', async () => {
+test('replication on real storage engines loses no acknowledged write in crashes and power cuts', async () => {
   const counts = new Map<string, number>();
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const hasShortBacklogs = seed > 2;
@@ -29,7 +29,7 @@ test('crashes and power cuts take nothing from engines that was acknowledged', a
     assert.ok((counts.get(name) ?? 0) > 0, `${name}: a run that never had it has not tested it`);
 });
 
-test('engines with data from before there were leaders lose none of what a majority has', async () => {
+test('engines with data of a leaderless release lose no write that a majority had stored', async () => {
   let gathered = 0;
   for (let seed = 1; seed <= 2 * SEEDS; seed += 1) {
     const { violations, counts } = await runOnEngines({ seed, ...ringOf(seed), isOld: true, steps: 500 });

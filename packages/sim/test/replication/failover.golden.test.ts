@@ -9,7 +9,7 @@ import { Transcript } from './transcript.ts';
 
 const FILE = new URL('failover.golden.txt', import.meta.url);
 
-test('three replicas elect a leader, commit a write, and go on without the leader', () => {
+test('an election, a write and a failover exchange exactly the messages of the golden transcript', () => {
   const story = new Transcript();
   story.say('Three replicas start. None votes before a lease has passed: it may have given one before it started.');
   story.pass(130);

@@ -79,7 +79,7 @@ class Ring {
   }
 }
 
-test('what a turn changes goes in several appends, and a follower that lacks too much for one is copied', () => {
+test('writes too large for one message are split over appends, and reach a returning follower', () => {
   const ring = new Ring();
   ring.pass(150);
   const { leader } = ring;

@@ -9,7 +9,7 @@ import { drawnRing } from '../../src/replication/rings.ts';
 
 const SEEDS = 40;
 
-test('random crashes, cuts, pauses, lost disks and moved replicas break no promise', () => {
+test('replication stays linearizable under random crashes, partitions, pauses, lost disks and moves', () => {
   const counts = new Map<string, number>();
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const { violations, counts: reached } = new LeaderRun({ seed, ...drawnRing(seed) }).run();
@@ -30,7 +30,7 @@ test('random crashes, cuts, pauses, lost disks and moved replicas break no promi
   for (const name of rare) assert.ok((counts.get(name) ?? 0) > 0, `${name}: a run that never had it has not tested it`);
 });
 
-test('a partition with one replica leads at once, and commits by itself', () => {
+test('a partition with a single replica elects it, and commits without followers', () => {
   let answered = 0;
   for (let seed = 1; seed <= 10; seed += 1) {
     const { violations, counts } = new LeaderRun({ seed, nodes: 1, copies: 1, steps: 1000 }).run();
@@ -40,7 +40,7 @@ test('a partition with one replica leads at once, and commits by itself', () => 
   assert.ok(answered > 200, `${answered} commands were answered`);
 });
 
-test('two replicas need both, and a third takes over from a lost one', () => {
+test('partitions with two replicas on three nodes stay linearizable under random faults', () => {
   for (let seed = 1; seed <= 10; seed += 1) {
     assert.deepEqual(new LeaderRun({ seed, nodes: 3, copies: 2 }).run().violations, [], `seed ${seed}`);
   }

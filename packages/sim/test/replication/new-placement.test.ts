@@ -9,7 +9,7 @@ function placement(number: number, ...nodes: readonly number[]): Placement {
   return { number, replicas: nodes.map((node) => ({ node, counts: true })) };
 }
 
-test('a leader that has left a partition keeps no lease there, though its other partitions go on', () => {
+test('a leader that is removed from a partition loses its lease there, although it still leads others', () => {
   const story = new Transcript();
   const [leader, ...followers] = story.nodes;
   assert.ok(leader !== undefined);
@@ -26,7 +26,7 @@ test('a leader that has left a partition keeps no lease there, though its other 
 });
 
 for (const lateMs of [5, 60, 90]) {
-  test(`a leader serves again as soon as its followers have the placement, ${lateMs} ms after it`, () => {
+  test(`a leader serves again once its followers learn of the new placement, ${lateMs} ms after it`, () => {
     const story = new Transcript();
     const [leader, ...followers] = story.nodes;
     assert.ok(leader !== undefined);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { rangeOf } from '@torc/cluster/replication/changes';
 import { Transcript } from './transcript.ts';
 
-test('a write that nobody asked about ends the leading of a node whose followers are silent', () => {
+test('a leader without followers steps down after a write, even if no client waits for that write', () => {
   const story = new Transcript();
   story.pass(130);
   story.run(0, 'a', { kind: 'write', value: '1' });
@@ -20,7 +20,7 @@ test('a write that nobody asked about ends the leading of a node whose followers
   assert.equal(leader.leadership.takeAbandoned(), true);
 });
 
-test('an append that still gathers is not committed by a tick that finds nothing in it', () => {
+test('a timer tick does not commit an unsent append to which a write is added later', () => {
   const story = new Transcript();
   story.pass(150);
   const leader = story.nodes[0] ?? assert.fail();
@@ -33,7 +33,7 @@ test('an append that still gathers is not committed by a tick that finds nothing
   assert.ok(leadership.committed < number, 'no follower has the write');
 });
 
-test('a leader that stood still gives its followers their time for a write that it runs before its next tick', () => {
+test('after a stall, a leader gives its followers the full timeout to acknowledge a pending write', () => {
   const story = new Transcript();
   story.pass(150);
   const { leadership, store } = story.nodes[0] ?? assert.fail();
@@ -47,7 +47,7 @@ test('a leader that stood still gives its followers their time for a write that 
   assert.equal(leadership.takeAbandoned(), true);
 });
 
-test('a silent follower is not said to have a write when the follower that has it is gone', () => {
+test('a write is not attributed to an unresponsive follower when the follower that has it disconnects', () => {
   const story = new Transcript();
   story.pass(150);
   const { leadership, store } = story.nodes[0] ?? assert.fail();

@@ -5,7 +5,7 @@ import { AdaptiveTimeout } from '@torc/cluster/replication/adaptive-timeout';
 import { nodesOf, Story } from '../cluster/story.ts';
 
 for (const syncMs of [100, 300]) {
-  test(`the survivors elect a leader where each disk operation takes ${syncMs} ms`, async () => {
+  test(`the surviving nodes elect a stable leader when each disk operation takes ${syncMs} ms`, async () => {
     const story = await Story.start({ seed: 1, members: nodesOf('a', 3), copies: 3, partitionBits: 3 });
     await story.write('a1', 'k', 'before', 'all');
     const leader = story.leader('k') as string;
@@ -20,7 +20,7 @@ for (const syncMs of [100, 300]) {
   });
 }
 
-test('patience grows with a stall, within a limit, and fades', () => {
+test('the adaptive timeout grows after a stall, up to a limit, and then decays to zero', () => {
   const timeouts = new AdaptiveTimeout();
   for (const nowMs of [0, 10, 20]) assert.equal(timeouts.tick(nowMs), 0);
   assert.equal(timeouts.extraMs, 0);

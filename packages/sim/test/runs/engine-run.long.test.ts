@@ -19,7 +19,7 @@ async function runs(flips: boolean): Promise<{ damaged: number; reached: Set<str
   return { damaged, reached };
 }
 
-test('it is equal to the model through flushes, compactions, restarts and held snapshots', async () => {
+test('the engine matches its model through flushes, compactions, restarts and open snapshots', async () => {
   const { damaged, reached } = await runs(false);
   assert.equal(damaged, 0);
   for (const branch of ['memtable-flushed', 'compacted-a-tier', 'compacted-into-the-bottom']) {
@@ -27,13 +27,13 @@ test('it is equal to the model through flushes, compactions, restarts and held s
   }
 });
 
-test('with damaged tables a read says so, or is right', async () => {
+test('with corrupt tables, a read returns the right value or reports the corruption', async () => {
   const { damaged, reached } = await runs(true);
   assert.ok(damaged > 0);
   assert.ok(reached.has('damage-marked'));
 });
 
-test('the same seed is the same run', async () => {
+test('two engine runs with the same seed have identical results', async () => {
   const once = (): Promise<EngineRunResult> => new EngineRun({ seed: 3, steps: 60, flips: true }).run();
   assert.deepEqual(await once(), await once());
 });

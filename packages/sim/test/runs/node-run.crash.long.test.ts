@@ -47,7 +47,7 @@ function harshRun(seed: number): Promise<NodeRunResult> {
   return new NodeRun({ seed, steps: 80, weights: SHAPES[seed % SHAPES.length] as Weights, crash }).run();
 }
 
-test('a crash at any disk operation, with any loss, breaks no promise', async () => {
+test('a crash at any disk operation, in any loss mode, violates neither durability nor causality', async () => {
   let points = 0;
   const losses = new Set<string>();
   const struck = new Set<string | undefined>();
@@ -69,7 +69,7 @@ test('a crash at any disk operation, with any loss, breaks no promise', async ()
   for (const where of ['flush', 'compact', 'manifest', 'log', 'start']) assert.ok(struck.has(where), where);
 });
 
-test(`${HARSH_RUNS} harsh runs from fresh seeds break no promise and reach every rare branch`, async () => {
+test(`${HARSH_RUNS} random runs with disk faults have no violation, and reach every rare branch`, async () => {
   const reached = new Map<string, number>();
   for (let seed = FIRST_SEED; seed < FIRST_SEED + HARSH_RUNS; seed += 1) {
     const result = await harshRun(seed).catch((error: unknown) => {
@@ -82,13 +82,13 @@ test(`${HARSH_RUNS} harsh runs from fresh seeds break no promise and reach every
   assert.deepEqual(missing, [], `not reached from TORC_SEED=${FIRST_SEED}`);
 });
 
-test('the same seed is the same run', async () => {
+test('two node runs with the same seed have identical results', async () => {
   for (let seed = FIRST_SEED; seed < FIRST_SEED + 10; seed += 1) {
     assert.deepEqual(await harshRun(seed), await harshRun(seed), `seed ${seed}`);
   }
 });
 
-test('a seed that is not another’s is another run', async () => {
+test('node runs with different seeds have different results', async () => {
   const [one, other] = [await harshRun(1), await harshRun(2)];
   assert.notDeepEqual(
     [one.operations, one.writes, [...one.reached]],
@@ -97,7 +97,7 @@ test('a seed that is not another’s is another run', async () => {
 });
 
 for (const clean of [true, false]) {
-  test(`a flip of any byte of a directory that was ${clean ? 'closed cleanly' : 'left by a kill'} is noticed`, async () => {
+  test(`a bit flip in any byte of a data directory is detected after a ${clean ? 'clean stop' : 'kill'}`, async () => {
     const { flips, errors, damagedReads, scrubbed, bytes, violations } = await new FlipRun(7, clean).run();
     assert.deepEqual(violations, []);
     assert.ok(flips > 2000, `${flips} bytes`);
@@ -112,7 +112,7 @@ for (const clean of [true, false]) {
   });
 }
 
-test('no file of a directory that was closed cleanly is cut short, or left out, and opens with less', async () => {
+test('truncating or removing a file of a cleanly closed data directory never loses data silently', async () => {
   for (const seed of [1, 2, 3]) {
     const { cuts, refused, violations } = await new CutRun(seed).run();
     assert.deepEqual(violations, []);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runScriptingRing } from '../../src/bugs/scripting-ring.ts';
 
-test('a script runs once and keeps its reply, and a killed script leaves nothing', async () => {
+test('a script runs once and keeps its reply through failovers, and a killed one leaves no write', async () => {
   const { violations, ran } = await runScriptingRing(1, []);
   assert.deepEqual(violations, []);
   assert.ok(ran > 100, `${ran} scripts ran`);

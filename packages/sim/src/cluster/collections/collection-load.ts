@@ -4,7 +4,7 @@
  * 1. The transactions on each pair of keys are linearizable. Clients move on to a new pair before its history becomes
  *    expensive to check. Old pairs stay until the end, so that a late loss is noticed.
  * 2. The job queues neither lose nor repeat an element.
- * 3. No reply reports a broken tree, and after healing every copy has valid trees and no unreachable page.
+ * 3. No reply reports a broken tree, and after healing every replica has valid trees and no unreachable page.
  */
 import { LATEST_DB, OTHER_DB } from '../buckets.ts';
 import { QueueLedger } from '../../checkers/queue-ledger.ts';
