@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { progressText } from './progress.ts';
 
-it('the end follows from the pace so far', () => {
+it('the finish time is estimated from the progress so far', () => {
   const now = new Date(2030, 0, 1, 23, 50, 0);
   assert.equal(progressText(0, 10_000, now), '0 %');
   assert.equal(progressText(0.25, 5 * 60_000, now), '25 %, about 15 min to go, until 00:05');

@@ -41,7 +41,7 @@ interface Hidden {
 }
 `;
 
-it('every declaration has its docstring and its text', () => {
+it('each exported declaration is extracted with its docstring, and without private members', () => {
   assert.deepEqual(
     declarationsOf(SOURCE).map(({ name, about }) => [name, about]),
     [
@@ -59,7 +59,7 @@ it('every declaration has its docstring and its text', () => {
   assert.equal(text('I'), 'interface I {\n  /** A field; of a kind. */\n  readonly field: { readonly x: string };\n}');
 });
 
-it('names are followed to where they come from', () => {
+it('each exported name is listed with the module that declares it', () => {
   assert.equal(introOf(SOURCE), 'What it is.\n\nMore.');
   assert.deepEqual(exportsOf(SOURCE), [
     { name: 'A', from: './a.ts' },

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from '../root.ts';
 
-test('the lock keeps npm from building better-sqlite3', () => {
+test('package-lock.json keeps npm from compiling better-sqlite3', () => {
   const lock = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {
     packages: Record<string, { gypfile?: boolean }>;
   };

@@ -3,43 +3,43 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { percentile, ratioSpread, spreadOf } from './spread.ts';
 
-describe('spread', () => {
-  test('of one round all three are that round', () => {
+describe('minimum, median and maximum', () => {
+  test('are all equal for a single value', () => {
     assert.deepEqual(spreadOf([7]), { min: 7, median: 7, max: 7 });
   });
 
-  test('of an odd count the median is the middle one, whatever the order', () => {
+  test('the median of an odd number of values is the middle one, in any input order', () => {
     assert.deepEqual(spreadOf([30, 10, 20]), { min: 10, median: 20, max: 30 });
     assert.deepEqual(spreadOf([5, 1, 4, 2, 3]), { min: 1, median: 3, max: 5 });
   });
 
-  test('of an even count the median is the mean of the two in the middle', () => {
+  test('the median of an even number of values is the mean of the middle two', () => {
     assert.deepEqual(spreadOf([1, 100, 2, 4]), { min: 1, median: 3, max: 100 });
   });
 
-  test('numbers are ordered as numbers, not as text', () => {
+  test('values are sorted numerically, not as text', () => {
     assert.deepEqual(spreadOf([100, 9, 80]), { min: 9, median: 80, max: 100 });
   });
 
-  test('one disturbed round moves an end and not the median', () => {
+  test('a single outlier does not move the median', () => {
     assert.equal(spreadOf([100, 101, 99, 3, 100]).median, 100);
   });
 
-  test('the rounds themselves are left in order', () => {
+  test('the input array is not reordered', () => {
     const rounds = [3, 1, 2];
     spreadOf(rounds);
     assert.deepEqual(rounds, [3, 1, 2]);
   });
 
-  test('nothing and no number are refused', () => {
+  test('an empty list, NaN and Infinity are rejected', () => {
     assert.throws(() => spreadOf([]), RangeError);
     assert.throws(() => spreadOf([1, Number.NaN]), RangeError);
     assert.throws(() => spreadOf([1, Number.POSITIVE_INFINITY]), RangeError);
   });
 });
 
-describe('ratio of rounds', () => {
-  test('is taken round by round: a slow minute that hits both sides leaves no trace', () => {
+describe('the ratio of two series of measurements', () => {
+  test('is computed per round, so a slowdown that affects both series cancels out', () => {
     assert.deepEqual(ratioSpread([200, 20, 200], [100, 10, 100]), { min: 2, median: 2, max: 2 });
   });
 
@@ -49,14 +49,14 @@ describe('ratio of rounds', () => {
     assert.notEqual(median, spreadOf([100, 10, 50]).median / spreadOf([50, 20, 10]).median);
   });
 
-  test('needs both sides of each round, and no side that is zero', () => {
+  test('rejects series of different lengths, and a zero denominator', () => {
     assert.throws(() => ratioSpread([1, 2], [1]), RangeError);
     assert.throws(() => ratioSpread([1], [0]), RangeError);
   });
 });
 
 describe('percentile', () => {
-  test('is the nearest rank', () => {
+  test('uses the nearest-rank method', () => {
     const hundred = Array.from({ length: 100 }, (_, index) => 100 - index);
     assert.equal(percentile(hundred, 0.5), 50);
     assert.equal(percentile(hundred, 0.99), 99);
@@ -64,7 +64,7 @@ describe('percentile', () => {
     assert.equal(percentile(hundred, 0), 1);
   });
 
-  test('of few values is one of them', () => {
+  test('returns one of the values of a short list, without interpolating', () => {
     assert.equal(percentile([4], 0.99), 4);
     assert.equal(percentile([1, 2], 0.5), 1);
   });

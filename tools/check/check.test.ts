@@ -22,26 +22,26 @@ function step(name: string, needs: readonly string[] = [], ok = true, log: strin
 const names = (steps: readonly Step[]): readonly string[] => steps.map(({ name }) => name);
 const options = { lanes: 2, nowMs: () => 0, onFinished: () => undefined };
 
-describe('select', () => {
+describe('selecting steps', () => {
   const all = [step('build'), step('lint'), step('tests:pure'), step('tests:shell', ['build'])];
 
-  it('takes a family, and what it needs, in the order of the gate', () => {
+  it('a name prefix selects its steps and their prerequisites, in the defined order', () => {
     assert.deepEqual(names(select(all, ['tests'])), ['build', 'tests:pure', 'tests:shell']);
   });
 
-  it('a tier includes the quicker ones', () => {
+  it('a test tier includes the steps of the quicker tiers', () => {
     const tiered: Step[] = [step('a'), { ...step('b'), tier: 'long' }, { ...step('c'), tier: 'deep' }];
     const chosen = (['short', 'long', 'deep'] as const).map((tier) => names(upToTier(tiered, tier)).join(''));
     assert.deepEqual(chosen, ['a', 'ab', 'abc']);
   });
 
-  it('refuses a name that selects nothing', () => {
+  it('rejects a name that matches no step', () => {
     assert.throws(() => select(all, ['test']), /unknown step "test"/);
   });
 });
 
-describe('schedule', () => {
-  it('runs no more steps at a time than it has lanes', async () => {
+describe('scheduling steps', () => {
+  it('runs no more steps at once than the concurrency limit', async () => {
     const log: string[] = [];
     await schedule([step('a', [], true, log), step('b', [], true, log), step('c', [], true, log)], options);
     let active = 0;
@@ -53,20 +53,20 @@ describe('schedule', () => {
     assert.equal(most, 2);
   });
 
-  it('runs nothing beside a step that runs alone', async () => {
+  it('runs no other step at the same time as an exclusive step', async () => {
     const log: string[] = [];
     const alone = (name: string): Step => ({ ...step(name, [], true, log), runsAlone: true });
     await schedule([alone('a'), step('b', [], true, log), alone('c')], options);
     assert.deepEqual(log, ['+a', '-a', '+b', '-b', '+c', '-c']);
   });
 
-  it('starts a step only behind what it needs', async () => {
+  it('starts a step only after its prerequisites have finished', async () => {
     const log: string[] = [];
     await schedule([step('late', ['early'], true, log), step('early', [], true, log)], options);
     assert.deepEqual(log, ['+early', '-early', '+late', '-late']);
   });
 
-  it('does not run a step whose need failed, and fails it', async () => {
+  it('fails a step without running it if a prerequisite failed', async () => {
     const log: string[] = [];
     const done = await schedule([step('a', [], false, log), step('b', ['a'], true, log)], options);
     assert.deepEqual(log, ['+a', '-a']);
@@ -80,25 +80,25 @@ describe('schedule', () => {
     assert.match(done.result.output, /out of paper/);
   });
 
-  it('refuses a circle', async () => {
+  it('rejects cyclic prerequisites', async () => {
     await assert.rejects(schedule([step('a', ['b']), step('b', ['a'])], options), /circular/);
   });
 });
 
 describe('summary line', () => {
-  it('has a fixed form', () => {
+  it('lists the passed, failed and skipped counts in a fixed format', () => {
     assert.equal(summaryLine({ passed: 123, failed: 0, skipped: [] }), 'torc: 123 passed, 0 failed');
     assert.equal(summaryLine({ passed: 1, failed: 2, skipped: ['a', 'b'] }), 'torc: 1 passed, 2 failed, 2 skipped');
   });
 
-  it('adds up', () => {
+  it('sums the counts of several steps', () => {
     const one = { passed: 1, failed: 2, skipped: ['a'] };
     assert.deepEqual([one, one].reduce(sum, emptyTally), { passed: 2, failed: 4, skipped: ['a', 'a'] });
   });
 });
 
-describe('test lines', () => {
-  it('are counted, with failures told in full and skips named', () => {
+describe("the reporter's JSON lines", () => {
+  it('are counted, with the full error of each failure and the reason for each skip', () => {
     const lines = [
       { kind: 'pass', name: 'a', file: 'x.test.ts' },
       { kind: 'fail', name: 'b', file: 'x.test.ts', error: 'Error: no\n  at x' },
@@ -121,8 +121,8 @@ it('a skipped suite is reported with its reason, and one that ran is not counted
   assert.deepEqual(readTestLines(text).tally, { passed: 0, failed: 0, skipped: [': a (no redis)'] });
 });
 
-describe('a process of its own', () => {
-  it('is for tests that start others, by whatever helper, and for those that change the runtime', () => {
+describe('process isolation', () => {
+  it('a test file gets its own process if it spawns processes or changes runtime settings', () => {
     const needs = (file: string): boolean => needsOwnProcess(`packages/server/test/${file}.test.ts`);
     assert.deepEqual(
       ['e2e/info', 'directory-lock', 'small-heap', 'resp/command-table', 'resp-server/turns'].map(needs),

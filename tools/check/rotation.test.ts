@@ -19,45 +19,45 @@ function seedsIn({ first, count }: SeedRange): number[] {
   return Array.from({ length: count }, (_, index) => first + index);
 }
 
-test('every deep test file is in exactly one part, or is listed as outside the rotation', () => {
+test('every deep-tier test file is in exactly one part of the CI rotation, or is listed as excluded', () => {
   const onDisk = ['packages', 'tools'].flatMap((folder) => filesUnder(folder, '.deep.test.ts'));
   assert.deepEqual([...PARTS.flatMap(({ files }) => files), ...OUTSIDE_ROTATION.keys()].toSorted(), onDisk);
   assert.deepEqual(TIER.files.toSorted(), onDisk);
 });
 
-test('every deep seed is in exactly one part', () => {
+test('every deep-tier simulation seed is in exactly one part of the CI rotation', () => {
   assert.deepEqual(
     PARTS.flatMap(({ seeds }) => seedsIn(seeds)),
     seedsIn(TIER.seeds),
   );
 });
 
-test('a part has one file, and one to five seeds', () => {
+test('each part of the CI rotation has one test file, and one to five seeds', () => {
   for (const { files, seeds } of PARTS) assert.ok(files.length === 1 && seeds.count >= 1 && seeds.count <= 5);
 });
 
-test('the order in which files are found does not change the parts', () => {
+test('the parts of the CI rotation do not depend on the order of the test files', () => {
   assert.deepEqual(partsOf({ ...TIER, files: TIER.files.toReversed() }), PARTS);
 });
 
-test('a hash and its abbreviations choose the same part', () => {
+test('a commit hash and its abbreviations select the same part of the CI rotation', () => {
   const hash = '0123456789abcdef0123456789abcdef01234567';
   for (const length of [7, 8, 12, 40]) assert.equal(parse(hash.slice(0, length)), (0x0123456 % PARTS.length) + 1);
 });
 
-test('a series of commits reaches every part', () => {
+test('300 different commit hashes select every part of the CI rotation', () => {
   const hashes = Array.from({ length: 300 }, (_, index) => createHash('sha1').update(String(index)).digest('hex'));
   assert.deepEqual(new Set(hashes.map(parse)), new Set(NUMBERS));
 });
 
-test('a number names its part, and other text is rejected', () => {
+test('a part of the CI rotation can be selected by number, and invalid text is rejected', () => {
   assert.deepEqual(NUMBERS.map(String).map(parse), NUMBERS);
   for (const text of ['', '0', String(PARTS.length + 1), '1.5', 'abc123', 'HEAD']) {
     assert.throws(() => parse(text), InvalidPart, text);
   }
 });
 
-test("the tests of the README's promises exist, and none of them is left to the rotation", () => {
+test("the tests cited for the README's claims exist, and none is in the rotated deep tier", () => {
   const page = readFileSync(join(root, 'docs/internals/testing.md'), 'utf8');
   const table = /^## The README's promises\n(.*?)^## /ms.exec(page)?.[1] ?? '';
   const paths = table.match(/(?<=`)packages\/[^`]+(?=`)/g) ?? [];

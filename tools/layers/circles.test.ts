@@ -13,7 +13,7 @@ function file(path: string, imported: string): SourceFile {
 const forth = file('src/a/deep/one.ts', '../../b/one.ts');
 const back = file('src/b/two.ts', '../a/two.ts');
 
-it('the layering rule finds a planted circle, at both of its ends', () => {
+it('the layering rule reports two folders that import each other, once for each direction', () => {
   const found = layering.check([forth, back]).filter(({ message }) => message.includes('each other'));
   assert.deepEqual(found, [
     { path: forth.path, line: 1, message: 'base/src/a and base/src/b import each other' },
@@ -21,18 +21,18 @@ it('the layering rule finds a planted circle, at both of its ends', () => {
   ]);
 });
 
-it('one direction, a subfolder and tests make no circle', () => {
+it('one-way imports, imports between a folder and its subfolder, and tests are not cycles', () => {
   const nested = [file('src/a/top.ts', './deep/one.ts'), file('src/a/deep/two.ts', '../top.ts')];
   const tests = [file('test/a/one.ts', '../b/one.ts'), file('test/b/two.ts', '../a/two.ts')];
   assert.deepEqual(checkCircles([forth, ...nested, ...tests], []), []);
 });
 
-it('a tolerated circle passes, and its entry has to go with it', () => {
+it('a tolerated cycle is accepted, and its entry is reported once the cycle is gone', () => {
   const tolerated = [['base/src/b', 'base/src/a']] as const;
   assert.deepEqual(checkCircles([forth, back], tolerated), []);
   assert.match(checkCircles([forth], tolerated)[0]?.message ?? '', /no longer import each other/);
 });
 
-it('at most six circles are tolerated', () => {
+it('at most six import cycles between folders are tolerated', () => {
   assert.ok(toleratedCircles.length <= 6);
 });

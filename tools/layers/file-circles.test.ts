@@ -13,7 +13,7 @@ function filesOf(imports: Record<string, string>, folder = 'src'): SourceFile[] 
   }));
 }
 
-it('the layering rule finds a planted circle of four files, and names only its members', () => {
+it('the layering rule reports an import cycle of four files, and names only those files', () => {
   const found = layering.check(filesOf({ x: 'a', a: 'b', b: 'c', c: 'dy', d: 'a', y: '' }));
   const message = 'an import cycle of 4 files (at most 3), with b.ts, c.ts, d.ts';
   assert.deepEqual(
@@ -22,12 +22,12 @@ it('the layering rule finds a planted circle of four files, and names only its m
   );
 });
 
-it('small circles that share a file count as one', () => {
+it('small import cycles that share a file count as one cycle', () => {
   assert.equal(checkFileCircles(filesOf({ a: 'bcd', b: 'a', c: 'a', d: 'a' })).length, 1);
   assert.equal(checkFileCircles(filesOf({ a: 'bd', b: 'c', c: 'a', d: 'c' })).length, 1);
 });
 
-it('a circle of three, a diamond, separate circles and tests pass', () => {
+it('a cycle of three files, a diamond, separate small cycles and test files are accepted', () => {
   assert.deepEqual(checkFileCircles(filesOf({ a: 'b', b: 'c', c: 'a' })), []);
   assert.deepEqual(checkFileCircles(filesOf({ a: 'bc', b: 'd', c: 'd', d: '' })), []);
   assert.deepEqual(checkFileCircles(filesOf({ a: 'bcd', b: 'ad', c: 'd', d: 'c' })), []);

@@ -41,12 +41,12 @@ function messages(...packages: readonly Package[]): readonly string[] {
 const base: Package = { name: 'base' };
 const usesBase = "import { a } from '@torc/base/a';";
 
-describe('near misses', () => {
+describe('the layering rule accepts', () => {
   it('imports that the table allows', () => {
     assert.deepEqual(messages(base, { name: 'storage', dependencies: ['base'], files: { 'src/a.ts': usesBase } }), []);
   });
 
-  it('a test of the pure house uses Node, npm and the simulator', () => {
+  it('a test of a pure package that imports Node modules, npm packages and the simulator', () => {
     const test = "import 'node:test'; import 'fast-check'; import '@torc/sim/a'; import '@torc/storage/a';";
     assert.deepEqual(messages(base, { name: 'storage', files: { 'test/a.test.ts': test } }), []);
   });
@@ -55,37 +55,37 @@ describe('near misses', () => {
     assert.deepEqual(messages({ name: 'base', files: { 'src/record/a.ts': "import '../b.ts';" } }), []);
   });
 
-  it('a specifier in a comment or a string', () => {
+  it('a forbidden import path that only appears in a comment or a string', () => {
     const text = "// import '@torc/server/a'\nconst a = \"from '@torc/server/a'\";";
     assert.deepEqual(messages({ name: 'base', files: { 'src/a.ts': text } }), []);
   });
 });
 
-describe('planted sins', () => {
+describe('the layering rule reports', () => {
   const seen = (pattern: RegExp, ...packages: readonly Package[]): void => {
     assert.match(messages(...packages).join('\n'), pattern);
   };
 
-  it('an import upwards', () => {
+  it('an import from a higher layer', () => {
     const files = { 'src/a.ts': "import '@torc/node/a';" };
     seen(/storage may not import node/, { name: 'storage', dependencies: ['node'], files });
   });
 
-  it('an import sideways, of a type', () => {
+  it('a type import from a package that the table does not allow', () => {
     const files = { 'src/a.ts': "import type { A } from '@torc/wire/a';" };
     seen(/storage may not import wire/, { name: 'storage', dependencies: ['wire'], files });
   });
 
-  it('an import upwards in a test', () => {
+  it('an import from a higher layer in a test', () => {
     seen(/storage may not import server/, { name: 'storage', files: { 'test/a.test.ts': "import '@torc/server/a';" } });
   });
 
-  it('Node or npm in the pure house', () => {
+  it('an import of a Node module or an npm package in a pure package', () => {
     seen(/node:fs: pure packages/, { name: 'base', files: { 'src/a.ts': "import 'node:fs';" } });
     seen(/lodash: pure packages/, { name: 'base', files: { 'src/a.ts': "import 'lodash';" } });
   });
 
-  it('an npm package that is an exception for another pure package only', () => {
+  it('an npm import that is allowed only for another pure package', () => {
     const files = { 'src/a.ts': "import 'luaparse';" };
     assert.deepEqual(messages({ name: 'lua', files }), []);
     seen(/luaparse: pure packages/, { name: 'base', files });
@@ -97,7 +97,7 @@ describe('planted sins', () => {
     seen(/leaves the package's src/, { name: 'storage', files });
   });
 
-  it('a test that reaches into another package', () => {
+  it('a test that imports another package by a relative path', () => {
     const server = (specifier: string): Package => ({
       name: 'server',
       files: { 'test/e2e/a.ts': `import '${specifier}';` },
@@ -108,26 +108,26 @@ describe('planted sins', () => {
     assert.deepEqual(messages(server('../../src/a.ts')), []);
   });
 
-  it('a tool that reaches into a test folder', () => {
+  it('a tool that imports from a test folder', () => {
     const tool = { path: 'tools/a.ts', text: "import '../packages/base/test/a.ts';" };
     assert.match(layering.check([...checkout(base), tool])[0]?.message ?? '', /another package's test folder/);
   });
 
-  it('a dependency that is missing, and one too many', () => {
+  it('a missing or unused dependency in package.json', () => {
     seen(/a dependency on base is missing/, { name: 'storage', references: ['base'], files: { 'src/a.ts': usesBase } });
     seen(/a dependency on base that src does not import/, { name: 'storage', dependencies: ['base'] });
   });
 
-  it('a reference that is missing', () => {
+  it('a missing project reference in tsconfig.json', () => {
     const files = { 'src/a.ts': usesBase };
     seen(/a reference to base is missing/, { name: 'storage', dependencies: ['base'], references: [], files });
   });
 
-  it('a package without a row', () => {
+  it('a package that is missing from the layer table', () => {
     seen(/no row/, { name: 'extras' });
   });
 
-  it('a wrong name, and a stale diagram', () => {
+  it('a wrong package name, and an outdated diagram in ARCHITECTURE.md', () => {
     const files = checkout(base).map((file) => (file.path.endsWith('.json') ? { ...file, text: '{}' } : file));
     assert.match(layering.check(files)[0]?.message ?? '', /the package name must be/);
     const stale = layering.check([{ path: 'ARCHITECTURE.md', text: emptyDocument }]).map(({ path }) => path);

@@ -159,7 +159,7 @@ export const layers: readonly Layer[] = [
 export type FolderPair = readonly [string, string];
 
 /**
- * The pairs of folders under `packages` that are exempt from the ban on import cycles, which `circles.ts` enforces. At
+ * The pairs of folders under `packages` that are exempt from the ban on import cycles (`folder-cycles.ts`). At
  * most six pairs may be listed.
  */
 export const toleratedCircles: readonly FolderPair[] = [

@@ -10,17 +10,17 @@ const cli: Manifest = {
   dependencies: { '@torc/base': '1.2.3', commander: '^14.0.0' },
 };
 
-it('the package asks npm for what the packages inside need, and for nothing else', () => {
+it('the published package depends on exactly the npm dependencies of its bundled packages', () => {
   assert.deepEqual(neededFromNpm([cli]), { commander: '^14.0.0' });
   assert.deepEqual(readManifest('.').dependencies, neededFromNpm(packagesInside()));
 });
 
-it('two ranges of one package are refused', () => {
+it('conflicting version ranges of one dependency are rejected', () => {
   const other: Manifest = { name: '@torc/server', version: '1.2.3', dependencies: { commander: '^13.0.0' } };
   assert.throws(() => neededFromNpm([cli, other]), /use the same range/);
 });
 
-it('a packed manifest points at what was built only, and has no marks of a checkout', () => {
+it('the published package.json exports only built files, and omits development fields', () => {
   const exports = { '.': { 'torc-src': './src/x.ts', types: './dist/x.d.ts', default: './dist/x.js' } };
   const checkout = { ...cli, private: true, workspaces: ['packages/*'], scripts: { prepare: 'x' }, exports };
   assert.deepEqual(packedManifest(checkout), {
@@ -29,7 +29,7 @@ it('a packed manifest points at what was built only, and has no marks of a check
   });
 });
 
-it('packages inside find each other by relative paths', () => {
+it('imports between bundled packages are rewritten to relative paths', () => {
   const text = `import '@torc/cli/main';\nimport { a } from "@torc/base/record/fate";\nimport x from 'pino';\n`;
   assert.equal(
     withRelativeImports(text, 'cli/commands/get.js'),

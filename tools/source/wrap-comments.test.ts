@@ -4,7 +4,7 @@ import { wrapComments } from './wrap-comments.ts';
 
 const long = 'x'.repeat(112);
 
-test('a one-line block comment becomes a block at the same indentation', () => {
+test('an overlong one-line block comment is wrapped at the same indentation', () => {
   assert.equal(wrapComments(`  /** ${long} a b */\n  f();`), `  /**\n   * ${long} a\n   * b\n   */\n  f();`);
 });
 

@@ -14,19 +14,19 @@ const entry: Allowed = {
   reason: 'one table, and half of it would be no table',
 };
 
-it('an entry silences the finding that it names', () => {
+it('an allow-list entry suppresses the finding that it names', () => {
   assert.deepEqual(withoutDeclined([finding], [entry]), []);
 });
 
-it('an entry silences no other finding', () => {
+it('an allow-list entry does not suppress findings in other files', () => {
   const other = { ...finding, path: 'b.ts' };
   assert.deepEqual(withoutDeclined([finding, other], [entry]), [other]);
 });
 
-it('a stale entry is a finding', () => {
+it('an allow-list entry that matches no finding is reported', () => {
   assert.match(withoutDeclined([], [entry])[0]?.message ?? '', /not needed any more/);
 });
 
-it('an entry without a reason is a finding', () => {
+it('an allow-list entry without an adequate reason is reported', () => {
   assert.match(withoutDeclined([finding], [{ ...entry, reason: 'long' }])[0]?.message ?? '', /needs a reason/);
 });

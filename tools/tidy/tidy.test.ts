@@ -286,24 +286,24 @@ const cases: readonly Case[] = [
 ];
 
 for (const { rule, path, sins, nearMisses, around = [] } of cases) {
-  describe(`${rule.name} in ${path}`, () => {
+  describe(`the rule ${rule.name} in ${path}`, () => {
     const check = (text: string): readonly string[] =>
       rule.check([...around, { path, text }]).map((finding) => `${finding.path}:${finding.line} ${finding.message}`);
-    for (const sin of sins) it(`sees ${label(sin)}`, () => assert.notDeepEqual(check(sin), []));
-    for (const miss of nearMisses) it(`leaves ${label(miss)}`, () => assert.deepEqual(check(miss), []));
+    for (const sin of sins) it(`reports ${label(sin)}`, () => assert.notDeepEqual(check(sin), []));
+    for (const miss of nearMisses) it(`accepts ${label(miss)}`, () => assert.deepEqual(check(miss), []));
   });
 }
 
-describe('file-name', () => {
+describe('the rule for file names', () => {
   const check = (path: string): number => fileName.check([{ path, text: '' }]).length;
   const sins = ['src/fileName.ts', 'src/file_name.ts', 'src/utils.ts', 'src/cache-manager.ts', 'helpers/a.ts', 'A.ts'];
-  for (const path of sins) it(`sees ${path}`, () => assert.notEqual(check(`packages/base/${path}`), 0));
+  for (const path of sins) it(`reports ${path}`, () => assert.notEqual(check(`packages/base/${path}`), 0));
   const misses = ['src/crc32c.ts', 'src/a-b.prop.test.ts', 'src/utility-meter.ts', 'src/commonest.ts'];
-  for (const path of misses) it(`leaves ${path}`, () => assert.equal(check(`packages/base/${path}`), 0));
+  for (const path of misses) it(`accepts ${path}`, () => assert.equal(check(`packages/base/${path}`), 0));
 });
 
-describe('findings', () => {
-  it('stand on the line of the sin', () => {
+describe('the rule against globals in pure packages', () => {
+  it('reports the line number of the violation', () => {
     const text = '/** A. */\n\nconst a = `\n\n`;\nconst b = Date.now();\n';
     assert.deepEqual(
       ambient.check([{ path: pure, text }]).map((finding) => finding.line),
@@ -311,14 +311,14 @@ describe('findings', () => {
     );
   });
 
-  it('leave what is outside the pure house alone', () => {
+  it('ignores files outside the pure packages', () => {
     assert.deepEqual(ambient.check([{ path: 'packages/server/src/clock.ts', text: 'Date.now();' }]), []);
   });
 });
 
 describe('every rule', () => {
   const tested = new Set([...cases.map(({ rule }) => rule.name), 'file-name', 'layers']);
-  for (const { name } of rules) it(`${name} has its sins`, () => assert.ok(tested.has(name)));
+  for (const { name } of rules) it(`${name} is tested against violations`, () => assert.ok(tested.has(name)));
 });
 
 function label(text: string): string {

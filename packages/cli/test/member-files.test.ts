@@ -8,7 +8,7 @@ import { DamageError } from '@torc/base/errors';
 import { startProblem } from '../src/settings/start-problem.ts';
 import { torc } from './data-directory.ts';
 
-test('fsck names each file of a member that a start refuses', async (context) => {
+test('fsck reports each damaged membership file that would prevent a start', async (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'torc-member-files-'));
   context.after(() => rmSync(folder, { recursive: true }));
   mkdirSync(join(folder, 'cluster'));
@@ -20,7 +20,7 @@ test('fsck names each file of a member that a start refuses', async (context) =>
   assert.match(stdout, /Next: If this directory is a copy, copy it again; otherwise /);
 });
 
-test('a start does not advise --salvage where that does not help', () => {
+test('the startup error for a damaged membership file does not suggest --salvage', () => {
   for (const path of ['identity', 'cluster/topology']) {
     const problem = startProblem(new DamageError(path, 0, 'it says nothing'), 'd', 7379);
     assert.match(

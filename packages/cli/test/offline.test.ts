@@ -46,7 +46,7 @@ describe('torc inspect and torc fsck', { timeout: 600_000 }, () => {
 
   after(() => Promise.all([root, sound].map((folder) => rm(folder, { recursive: true, force: true }))));
 
-  it('says what a sound directory holds, and that it is sound; nothing is written, and no right to is needed', async () => {
+  it('describe an intact read-only directory, report no damage, and modify nothing', async () => {
     for (const name of await readdir(sound)) await chmod(join(sound, name), 0o444);
     await chmod(sound, 0o555);
     const picture = await pictureOf(sound);
@@ -63,7 +63,7 @@ describe('torc inspect and torc fsck', { timeout: 600_000 }, () => {
     await chmod(sound, 0o755);
   });
 
-  it('shows one table, and the edits of the manifest', async () => {
+  it("inspect shows one table with --table, and the manifest's edits with --manifest", async () => {
     const [table, manifest] = await Promise.all([
       torc('inspect', sound, '--table', '2', '--entries', '2'),
       torc('inspect', sound, '--manifest'),
@@ -77,7 +77,7 @@ describe('torc inspect and torc fsck', { timeout: 600_000 }, () => {
     assert.match(manifest.stdout, /^ +2 .*\+1 \(run 0\) \+2 \(run 0\) log from 1/m);
   });
 
-  it('names what is damaged, with its keys and what to do, and exits with 1; for a tool, as JSON', async () => {
+  it('report a damaged block with its keys and a remedy, as text or JSON, and exit with 1', async () => {
     const [inspect, fsck] = await Promise.all([torc('inspect', damaged, '--json'), torc('fsck', damaged)]);
     assert.deepEqual([inspect.code, fsck.code], [1, 1]);
     assert.match(fsck.stdout, /^error {4}table-0000000001 at byte 64$/m);
@@ -95,7 +95,7 @@ describe('torc inspect and torc fsck', { timeout: 600_000 }, () => {
     assert.equal(tables[0]?.damaged[0]?.range.from, tables[0]?.meta.firstKey);
   });
 
-  it('makes no directory of what is not there, and exits with 2 when nothing was looked at', async () => {
+  it('exit with 2 for invalid usage or a missing directory or table, and create nothing', async () => {
     const missing = join(root, 'not-there');
     const [inspect, usage] = await Promise.all([
       torc('inspect', missing),
@@ -111,7 +111,7 @@ describe('torc inspect and torc fsck', { timeout: 600_000 }, () => {
     assert.throws(() => new ReadOnlyDisk(root).open('damaged'), DiskError);
   });
 
-  it('warns of a directory that is in use, and does not check it', async () => {
+  it('on a directory that is in use, inspect warns and fsck refuses to run', async () => {
     const used = join(root, 'used');
     await cp(sound, used, { recursive: true });
     const lock = (holder: string): Promise<void> => writeFile(join(used, 'LOCK'), holder);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadProblem, asNamed } from '../src/program.ts';
 
-test('too few open files to load the command', () => {
+test('EMFILE or ENFILE while loading the CLI gives advice to raise the open-file limit', () => {
   for (const code of ['EMFILE', 'ENFILE']) {
     const problem = loadProblem(Object.assign(new Error('open'), { code }));
     assert.match(problem ?? '', new RegExp(`^the limit on open files is too low .*${code}.*: raise it .*ulimit -n`));
@@ -12,7 +12,7 @@ test('too few open files to load the command', () => {
   assert.equal(loadProblem('text'), undefined);
 });
 
-test('words of redis-cli and of other programs are understood, in capitals too', () => {
+test('aliases such as SET, HELP and -V are accepted, also in upper case', () => {
   assert.deepEqual(asNamed(['SET', 'K', 'V']), ['put', 'K', 'V']);
   assert.deepEqual(asNamed(['GET', 'k']), ['get', 'k']);
   assert.deepEqual(asNamed(['HELP', 'set']), ['put', '--help']);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { countText, renderTable, sizeText } from '../src/table.ts';
 
-test('columns are as wide as their widest cell, numbers stand to the right, lines have no tails', () => {
+test('columns fit their widest cell, numbers are right-aligned, and lines have no trailing spaces', () => {
   assert.equal(
     renderTable([
       { NAME: 'a', N: 100, WHAT: '' },
@@ -13,7 +13,7 @@ test('columns are as wide as their widest cell, numbers stand to the right, line
   );
 });
 
-test('sizes have a unit and counts their plural', () => {
+test('sizes are formatted with a unit, and counts with a singular or plural noun', () => {
   assert.deepEqual([0, 1023, 1024, 1536, 200 * 1024, 5 * 1024 ** 3].map(sizeText), [
     '0 B',
     '1023 B',

@@ -9,18 +9,18 @@ import { packageVersion } from '../src/version.ts';
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
-test('the version is that of the newest section of the changelog', () => {
+test('the package version equals that of the newest section of the changelog', () => {
   assert.equal(/^## (\S+)/m.exec(read('CHANGELOG.md'))?.[1], packageVersion());
 });
 
-test('all packages have this version', () => {
+test('every package.json and the lockfile have the release version', () => {
   const manifests = packageNames().map((name) => `packages/${name}/package.json`);
   for (const path of ['package.json', 'package-lock.json', ...manifests]) {
     assert.equal((JSON.parse(read(path)) as { version: string }).version, packageVersion(), path);
   }
 });
 
-test('the Kubernetes manifests use the image of this version', () => {
+test('the Kubernetes manifests use the image of the release version', () => {
   const text = filesUnder('packaging/kubernetes', '.yaml').map(read).join('\n');
   const tags = [...text.matchAll(/image: \S+\/torc:(\S+)/g)].map(([, tag]) => tag);
   assert.deepEqual(new Set(tags), new Set([packageVersion()]));

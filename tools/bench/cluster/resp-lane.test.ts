@@ -9,7 +9,7 @@ function bulk(key: number): string {
   return `$${VALUE_BYTES} ${valueOf(key, VALUE_BYTES)} `;
 }
 
-test('a pipeline sets the keys that it was given last, each to its own value', () => {
+test('a reused SET pipeline encodes only the latest keys, each with its own value', () => {
   const pipeline = new Pipeline('SET', 2, VALUE_BYTES, false);
   pipeline.requestFor([99_999, 88]);
   const keys = [7, 12_345_678];
@@ -19,7 +19,7 @@ test('a pipeline sets the keys that it was given last, each to its own value', (
   );
 });
 
-test('every wrong reply is counted, once all replies are there', () => {
+test('a pipeline counts its incorrect replies only after all replies have arrived', () => {
   const cases = [
     ['GET', bulk(1) + bulk(2), 0],
     ['GET', bulk(1).replace('x ', 'y ') + bulk(2), 1],

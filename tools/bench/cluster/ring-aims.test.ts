@@ -24,7 +24,7 @@ function resultsOf(rows: readonly PlannedRow[]): readonly ClusterResult[] {
   });
 }
 
-test('--aims all measures both sides of every aim', () => {
+test('--aims all selects both measurements that each performance target compares', () => {
   const verdicts = judgeRingAims(resultsOf(rowsOf('--aims all')), '1dd33f72');
   assert.deepEqual(
     verdicts.map(({ ratio, met }) => `${ratio.median} ${met ? 'met' : 'missed'}`),
@@ -32,14 +32,14 @@ test('--aims all measures both sides of every aim', () => {
   );
 });
 
-test('an aim is judged only at its own load and against its own commit', () => {
+test('a performance target is checked only at its own load and against its own baseline commit', () => {
   const count = (args: string, commit: string): number => judgeRingAims(resultsOf(rowsOf(args)), commit).length;
   assert.equal(count('--nodes 9 --clients any-node --per-node 16', '1dd33f72'), 2);
   assert.equal(count('--nodes 9 --clients any-node --per-node 16', 'ec3adf9'), 0);
   assert.equal(count('--nodes 9 --clients any-node', '1dd33f72'), 0);
 });
 
-test('a row has only the contenders that can run it', () => {
+test('a workload includes only the servers that can run it', () => {
   const rows = rowsOf('--nodes 3,5 --clients cluster,single --commands SET --pipelines 1 --servers torc,floor,etcd');
   assert.deepEqual(
     rows.map(({ row, servers }) => `${row.nodes} ${rowName(row)} ${row.connections}: ${servers.join()}`),

@@ -15,7 +15,7 @@ function row(stores: RowResult['stores'], valueBytes = 100): RowResult {
 }
 
 describe('engine summary', () => {
-  test('ratios are Torc over the other, round by round', () => {
+  test("ratios divide Torc's throughput by the other store's, for each round", () => {
     const [summary] = summarise([row({ torc: at(600, 100), 'classic-level': at(100, 100), lmdb: at(200, 100) })]);
     assert.deepEqual(summary?.torcOver['classic-level'], { min: 1, median: 3.5, max: 6 });
     assert.deepEqual(summary?.torcOver.lmdb, { min: 1, median: 2, max: 3 });
@@ -23,7 +23,7 @@ describe('engine summary', () => {
     assert.equal(summary?.stallMs.torc, 6);
   });
 
-  test('an aim is met by the median, and only where its row was measured at 100 bytes', () => {
+  test('a performance target is checked against the median ratio, and only for 100-byte values', () => {
     const stores = { torc: at(300), 'classic-level': at(100), lmdb: at(101) };
     const verdicts = judge(summarise([row(stores)]));
     assert.deepEqual(
@@ -36,7 +36,7 @@ describe('engine summary', () => {
     assert.deepEqual(judge(summarise([row(stores, 1024)])), []);
   });
 
-  test('what filling cost is per byte of key and value, and per key', () => {
+  test('write and space amplification are computed per user byte, and memory per key', () => {
     const [measured] = at(1);
     const fill = { ...measured, memoryBytes: 500, writtenBytes: 2320, diskBytes: 1740 } as FillMeasured;
     const [summary] = summarise([{ row: 'fill', valueBytes: 100, keys: 10, stores: { torc: [fill] } }]);
@@ -45,7 +45,7 @@ describe('engine summary', () => {
     });
   });
 
-  test('growth is what a later key cost, over one of the first part, however early a merge came', () => {
+  test('growth is the mean CPU cost of the later parts of a fill, relative to the first part', () => {
     const [measured] = at(1);
     const fill = { ...measured, memoryBytes: 0, writtenBytes: 0, diskBytes: 0, partCpuMs: [10, 90, 10, 20] };
     const [summary] = summarise([{ row: 'grow', valueBytes: 100, keys: 10, stores: { torc: [fill as FillMeasured] } }]);
@@ -53,8 +53,8 @@ describe('engine summary', () => {
   });
 });
 
-describe('rows', () => {
-  test('larger values get fewer rows and fewer keys', () => {
+describe('workload selection', () => {
+  test('larger value sizes run fewer workloads with fewer keys', () => {
     assert.deepEqual(
       rowsFor(1024, ['fill', 'put-1', 'ycsb-a', 'cold-get']).map(({ name }) => name),
       ['fill', 'ycsb-a'],

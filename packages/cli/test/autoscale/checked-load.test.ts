@@ -5,7 +5,7 @@ import { TorcError } from '@torc/client/api/errors';
 import type { Store } from '@torc/client/api/store';
 import { CheckedLoad } from '../../src/autoscale/checked-load.ts';
 
-test('it counts a write that was refused, and finds one that was acknowledged and dropped', async () => {
+test("the demo's load generator counts a rejected write, and detects a lost acknowledged write", async () => {
   const values = new Map<string, string>();
   const stop = new AbortController();
   const store = {

@@ -17,7 +17,7 @@ async function assertNoNodeRuns(port: number): Promise<void> {
   for (let at = 0; at < 5; at += 1) await assert.rejects(RawClient.connect(port + at), /ECONNREFUSED/);
 }
 
-test('load rises and nodes join, it falls and they leave: no request fails, and nothing is lost', async (t) => {
+test('the demo adds nodes as load rises and removes them as it falls, with no failed or lost request', async (t) => {
   const port = await freeRow(5);
   const demo = await place.start(/Starting three nodes/, 'autoscale', 'demo', '--port', String(port));
   t.after(() => rmSync(folderOf(demo), { recursive: true, force: true }));
@@ -32,7 +32,7 @@ test('load rises and nodes join, it falls and they leave: no request fails, and 
   await assertNoNodeRuns(port);
 });
 
-test('a signal while a node is starting leaves nothing behind', async () => {
+test('stopping the demo while a node is starting leaves no process or directory behind', async () => {
   const port = await freeRow(5);
   const demo = await place.start(/add auto-1/, 'autoscale', 'demo', '--port', String(port));
   assert.equal(await demo.stop(), 1, demo.output);

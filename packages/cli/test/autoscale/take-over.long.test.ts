@@ -17,7 +17,7 @@ import { Place } from '@torc/testkit/processes/running-torc';
 
 const LIMIT_MS = 120_000;
 
-test('another member takes over, adds a node under load, and logs why', async (t) => {
+test("when the autoscaler's member is killed, another takes over, adds a node and logs the reason", async (t) => {
   const place = new Place();
   t.after(async () => {
     await stopNode(join(place.folder, 'auto-1'));

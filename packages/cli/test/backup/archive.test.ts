@@ -34,14 +34,14 @@ async function problemsOf(archive: Archive, id?: string): Promise<string> {
   }
 }
 
-describe('verifying', () => {
-  test('accepts both backups', async () => {
+describe('verifying a backup', () => {
+  test('accepts an intact full backup and an intact incremental one', async () => {
     const { archive } = copy();
     assert.deepEqual([await problemsOf(archive, full), await problemsOf(archive)], ['', '']);
     assert.equal((await archive.choose(undefined)).shares[0]?.layers.length, 2);
   });
 
-  test('names each file that is cut, flipped or missing, in every backup that needs it', async () => {
+  test('reports each truncated, corrupted or missing file, for every backup that needs it', async () => {
     assert.equal(files.size, 6);
     for (const [id, given] of [
       [full, full],
@@ -62,14 +62,14 @@ describe('verifying', () => {
     }
   });
 
-  test('finds intact files that do not belong together', async () => {
+  test('detects an index that does not match the data, although each checksum is valid', async () => {
     const { archive } = copy();
     const [old, current] = [(await archive.choose(full)).shares[0], (await archive.choose(undefined)).shares[0]];
     assert.ok(old !== undefined && current !== undefined);
     assert.match(String(await findDamage(archive, [{ ...current, layers: old.layers }], () => {})), /does not match/);
   });
 
-  test('never takes a backup that broke off for whole', async () => {
+  test('never treats an interrupted backup as complete', async () => {
     const { archive, target } = copy();
     await target.delete(`${incremental}/manifest`);
     await target.put(`${incremental}/running`, []);
@@ -81,7 +81,7 @@ describe('verifying', () => {
     );
   });
 
-  test('rejects a later format', async () => {
+  test('rejects a manifest with a newer format version', async () => {
     const [, json] = Buffer.from(manifestBytes(await copy().archive.choose(full)))
       .toString()
       .split('\n');
@@ -90,7 +90,7 @@ describe('verifying', () => {
   });
 });
 
-describe('finishing', () => {
+describe('finishing a backup', () => {
   test('a backup whose manifest may not be durable is removed', async () => {
     const target = new (class extends MemoryTarget {
       override async put(name: string, chunks: readonly Uint8Array[]): Promise<void> {
@@ -108,7 +108,7 @@ describe('finishing', () => {
     assert.deepEqual(target.files, files);
   });
 
-  test('a backup that has lost a file of its base gets no manifest', async () => {
+  test('writes no manifest if a file of the base backup was deleted meanwhile', async () => {
     const { archive, target } = copy();
     const folder = new BackupFolder(archive, newId(await archive.folders(), 0), assert.fail);
     const filling = folder.fill(async () => {
@@ -120,8 +120,8 @@ describe('finishing', () => {
   });
 });
 
-describe('pruning', () => {
-  test("keeps the files that a later backup needs, and other people's files", async () => {
+describe('pruning backups', () => {
+  test('keeps the files that a later backup needs, and files that Torc did not write', async () => {
     const { archive, target } = copy();
     await target.put(`${full}/notes.txt`, []);
     const dryRun = await prune(archive, { ...KEEP_ONE, isDryRun: true });

@@ -7,11 +7,11 @@ import { coversExactly } from '../../src/backup/coverage.ts';
 const share = (first: number, last: number, ...databases: number[]): Share => ({ databases, first, last });
 const WHOLE = share(0, 99, 0, 1);
 
-test('shares of different sizes and layouts cover the whole, in any order', () => {
+test('key ranges of different sizes and databases cover the key space in any order', () => {
   assert.ok(coversExactly([share(50, 99, 0), share(0, 99, 1), share(25, 49, 0), share(0, 24, 0)], WHOLE));
 });
 
-test('a gap, an overlap or an excess is not a cover', () => {
+test('the coverage check fails if key ranges leave a gap, overlap, or exceed the key space', () => {
   const cases = {
     nothing: [],
     'no beginning': [share(1, 99, 0, 1)],

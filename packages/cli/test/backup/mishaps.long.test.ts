@@ -45,7 +45,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
     return new BackupCreation(link, archive, { verifies: true, note: assert.fail }).run().finally(() => link.close());
   }
 
-  test('continues when a node is added, so that partitions split and move', async () => {
+  test('continues when an added node makes partitions split and move', async () => {
     await using ring = new ChangingRing();
     await ring.found(3, '--partitions', '16');
     const n1 = ring.node('n1');
@@ -105,7 +105,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
     assertSame(await contentsOf(target), await contentsOf(source));
   });
 
-  test('copies and restores the largest and the most siblings, also through a follower', async () => {
+  test('backs up and restores keys with huge siblings or 100 siblings, also through a follower', async () => {
     const flags = ['--bucket', 'db2:siblings', '--max-value-bytes', String(16 * MIB)];
     await using ring = await TorcRing.start(3, undefined, '--partitions', '16', ...flags);
     const values = times(2, () => randomBytes(9.5 * MIB));
@@ -136,7 +136,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
     }
   });
 
-  test('works over TLS with users, and restores these', async () => {
+  test('works over TLS with ACL users, and restores the users', async () => {
     await sh('torc cert init && torc cert node all', 1);
     const users = 'user default off\nuser admin on >secret ~* &* +@all\n';
     const page = readFileSync(new URL('../../../../docs/operating/backup.md', import.meta.url), 'utf8');

@@ -12,7 +12,7 @@ import { NodeLink } from '../../src/backup/node-link.ts';
 import { backupCommand } from '../../src/commands/backup.ts';
 import { send } from './contents.ts';
 
-describe('a location of backups', { timeout: 600_000 }, () => {
+describe('a backup location shared by a store and its restored copy', { timeout: 600_000 }, () => {
   const place = new Place();
   let original = 0;
   let first: string[] = [];
@@ -46,7 +46,7 @@ describe('a location of backups', { timeout: 600_000 }, () => {
   });
   after(() => place.remove());
 
-  test('passes to a restored copy only with --take-over, and keeps the earlier backups', async () => {
+  test('changes owner to the copy only with --take-over, and keeps the earlier backups', async () => {
     copyTo('shared');
     const copy = await restoredAndFlushed('shared');
     assert.match(await torc('create shared', copy, 1), /is of another store\n.*--take-over/);
@@ -67,7 +67,7 @@ describe('a location of backups', { timeout: 600_000 }, () => {
     assert.deepEqual(await idsIn('shared'), [newest]);
   });
 
-  test('is not pruned from a restored copy that no flag names', async (context) => {
+  test('is not pruned if the node at the default address is the copy', async (context) => {
     copyTo('nightly');
     const port = await restoredAndFlushed('nightly');
     const plan = await new NodeLink({ host: '127.0.0.1', port, credentials: {} }).firstPlan();
@@ -80,7 +80,7 @@ describe('a location of backups', { timeout: 600_000 }, () => {
     assert.match(String(stderr.mock.calls[0]?.arguments[0]), /is of another store, so nothing was deleted/);
   });
 
-  test('that release 0.2 wrote accepts a restored copy, until the original returns', async () => {
+  test('accepts the copy if release 0.2 wrote the backups, until the original backs up again', async () => {
     copyTo('old');
     const archive = archiveAt('old');
     for (const id of first) {

@@ -89,7 +89,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     assert.equal(victim.isRunning, false);
   });
 
-  test('it is restored into five nodes, of which one is killed meanwhile, and into one node', async () => {
+  test('a backup is restored into a standalone node, and into five nodes while one is killed', async () => {
     await using five = await TorcRing.start(5, undefined, '--partitions', '128', ...SIBLINGS);
     const archive = new Archive(new DirectoryTarget(store));
     let entry = five.node(1).port;
@@ -131,7 +131,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     assertSame(await assertRestored(alone), restored);
   });
 
-  test('a ring takes the layouts of the backup', async () => {
+  test('a restore gives the target ring the database layouts of the backup', async () => {
     await using ring = await TorcRing.start(1, undefined, '--partitions', '16', '--unsharded', '0', ...SIBLINGS);
     const { port } = ring.node(1);
     const { code, err } = await place.sh('torc backup restore store', port);
@@ -140,7 +140,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     await assertRestored(port);
   });
 
-  test('a leader hands out no snapshot without a majority, and undelivered hints change the exit code', async () => {
+  test('a leader opens no snapshot without a majority, and undelivered hints cause exit code 1', async () => {
     const [survivor, other] = source.nodes.filter(({ isRunning }) => isRunning);
     assert.ok(survivor !== undefined && other !== undefined);
     await source.failedOver();

@@ -19,13 +19,13 @@ beforeEach(() => {
   for (const name of NAMES) server.objects.set(`torc/${name}`, Buffer.from(name));
 });
 
-describe('a listing', () => {
-  test('has the objects of all pages', async () => {
+describe('an S3 listing', () => {
+  test('returns the objects of all pages', async () => {
     assert.deepEqual(await listed(), NAMES);
     assert.deepEqual(await listed(new S3Target('s3://bucket/empty', environment)), []);
   });
 
-  test('has the objects under a prefix that XML escapes', async () => {
+  test('returns the objects under a prefix with characters that XML escapes', async () => {
     server.objects.set("ann's/folder/file", Buffer.from('x'));
     assert.deepEqual(await listed(new S3Target("s3://bucket/ann's", environment)), ['folder/file']);
   });
@@ -51,19 +51,19 @@ describe('a listing', () => {
     });
   }
 
-  test('fails if its pages go round in a circle', async () => {
+  test('fails if a continuation token repeats', async () => {
     server.intercept = (_, serve) => ({ status: 200, body: (serve().body as string).replace('Token>8<', 'Token>0<') });
     await assert.rejects(listed(), /repeats a page/);
   });
 
-  test('is repeated after a passing error', async () => {
+  test('is retried after a transient error', async () => {
     const replies: S3Reply[] = [{ status: 200, body: errorDocument('SlowDown') }];
     server.intercept = ({ token }, serve) => (token === '4' ? replies.pop() : undefined) ?? serve();
     assert.deepEqual(await listed(), NAMES);
   });
 });
 
-describe('a request for an object', () => {
+describe('an S3 request for an object', () => {
   const requests = {
     read: () => target.get('folder/0'),
     write: () => target.put('folder/0', [Buffer.from('new')]),
@@ -76,7 +76,7 @@ describe('a request for an object', () => {
     });
   }
 
-  test('fails to write if a web page or a redirection comes back', async () => {
+  test('fails to write if the reply is a web page or a redirect', async () => {
     server.intercept = () => ({ status: 200, body: '<!DOCTYPE html><html><body>Please log in</body></html>' });
     await assert.rejects(requests.write(), /cannot write/);
     const redirection = { status: 303, body: '', headers: { location: '/bucket/torc/folder/1' } };
@@ -84,14 +84,14 @@ describe('a request for an object', () => {
     await assert.rejects(requests.write(), /cannot write .*303/);
   });
 
-  test('takes a missing key for a missing file, but not a missing bucket', async () => {
+  test('returns undefined for a missing key, but fails for a missing bucket', async () => {
     assert.equal(await target.get('folder/absent'), undefined);
     server.intercept = () => ({ status: 404, body: errorDocument('NoSuchBucket') });
     await assert.rejects(requests.read(), /NoSuchBucket/);
     await assert.rejects(listed(), /bucket of s3:\/\/bucket\/torc does not exist/);
   });
 
-  test('reads a file that only contains an error document', async () => {
+  test('reads an object that has the text of an S3 error document after its first line', async () => {
     const bytes = Buffer.from(`torc backup 1\n${errorDocument('SlowDown')}`);
     await target.put('folder/0', [bytes]);
     assert.deepEqual(await requests.read(), new Uint8Array(bytes));

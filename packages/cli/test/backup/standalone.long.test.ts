@@ -74,7 +74,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     assertSame(await contentsOf(target), new Map([...changed, ...original]));
   });
 
-  test('an incremental backup has changes and deletes, also after their tombstones are gone', async () => {
+  test('an incremental backup records changes and deletes, even after compaction drops the tombstones', async () => {
     await send(source, ...times(20, (index) => ['SET', `bulk:${index * 100}`, 'changed'.repeat(300)]));
     await send(
       source,
@@ -99,7 +99,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     assertSame(await contentsOf(target), await contentsOf(source));
   });
 
-  test('names a damaged file before it writes, and a later backup does not build on a truncated one', async () => {
+  test('a restore reports a damaged file before it writes, and the next backup does not reuse that file', async () => {
     cpSync(join(place.folder, 'store'), join(place.folder, 'damaged'), { recursive: true });
     const folder = join(place.folder, 'damaged', first.id);
     const file = readdirSync(folder).findLast((name) => name.endsWith('.data')) ?? '';
@@ -111,7 +111,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     await torc('verify damaged', 1);
   });
 
-  test('--verify copies the keys of a flipped file again', async () => {
+  test('create --verify copies keys again if a file of the base backup is corrupted', async () => {
     cpSync(join(place.folder, 'store'), join(place.folder, 'flipped'), { recursive: true });
     const folder = join(place.folder, 'flipped', first.id);
     const file = join(folder, readdirSync(folder).find((name) => name.endsWith('.data')) ?? '');
@@ -123,13 +123,13 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     await torc('verify flipped', 1);
   });
 
-  test('a location refuses a store that has lost its data', async () => {
+  test('create refuses to add a backup of a store that has lost its data', async () => {
     const before = readdirSync(join(place.folder, 'store'));
     assert.match(await torc('create store', await place.node(), 1), /is of another store\n.*restore it first/);
     assert.deepEqual(readdirSync(join(place.folder, 'store')), before);
   });
 
-  test('restores the backup of format 1', async () => {
+  test('restores a stored backup of format version 1', async () => {
     await send(target, ['FLUSHALL']);
     await torc(`restore '${FIXTURE}' --databases 0`, target);
     const replies = await send(
@@ -142,7 +142,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     assert.equal(textOf(replies), '[changed, 0, 61, 15]');
   });
 
-  test('invalid entries are rejected, and write nothing', async () => {
+  test('TORC.BACKUP RESTORE rejects a batch with an invalid entry, and writes nothing', async () => {
     await send(target, ['FLUSHALL']);
     using client = await RawClient.connect(target);
     const valid = '00000001016b76';
@@ -170,7 +170,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     }
   });
 
-  test('the commands and the user of the manual work, and the metric has the time of the backup', async () => {
+  test("the manual's commands and ACL user work, and a metric reports the time of the last backup", async () => {
     const page = readFileSync(new URL('../../../../docs/operating/backup.md', import.meta.url), 'utf8');
     const [backUp = '', restore = '', user = ''] = [...page.matchAll(/^```\w+\n(.*?)^```$/gms)].map(
       ([, lines]) => lines,

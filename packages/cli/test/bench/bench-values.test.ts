@@ -8,7 +8,7 @@ const values = new BenchValues();
 const number = fc.integer({ min: 0, max: 2 ** 31 });
 const size = fc.oneof(fc.integer({ min: MIN_VALUE_BYTES, max: 300 }), fc.integer({ min: 60_000, max: 200_000 }));
 
-test('a value is right under its key, of any size, and wrong under another', () => {
+test('a benchmark value of any size verifies under its own key, and fails under another key', () => {
   fc.assert(
     fc.property(number, number, size, (key, write, sizeBytes) => {
       const value = new BenchValues().make(key, write, sizeBytes);
@@ -20,7 +20,7 @@ test('a value is right under its key, of any size, and wrong under another', () 
   );
 });
 
-test('any byte that changes makes it wrong', () => {
+test('a benchmark value fails verification if any byte is changed', () => {
   const value = values.make(7, 12, 200);
   for (let at = 0; at < value.length; at += 1) {
     value[at] = (value[at] as number) ^ 1;

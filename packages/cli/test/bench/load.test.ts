@@ -61,7 +61,7 @@ async function measured(store: Store, pace: Partial<PaceOptions>, load: Partial<
   return figures;
 }
 
-test('a stall is one slow request in a closed loop, and charged for all who were due in an open one', async () => {
+test('a stall slows one request in a closed loop, but every request that was due in an open loop', async () => {
   const stallOnce = (): Store => storeOf((request) => (request === 100 ? sleep(STALL_MS) : undefined));
   const closed = await measured(stallOnce(), {});
   assert.equal(closed.all.count, 500);
@@ -74,7 +74,7 @@ test('a stall is one slow request in a closed loop, and charged for all who were
   assert.ok(closed.all.percentileMs(slow * 100) < open.all.percentileMs(slow * 100));
 });
 
-test('what was acknowledged and has no value is wrong; what nobody wrote is only missed', async () => {
+test('a missing value counts as incorrect if its write was acknowledged, and otherwise as a miss', async () => {
   const forgetful = await measured(
     storeOf((request, values) => (request === 200 ? values.clear() : undefined)),
     {},
@@ -100,7 +100,7 @@ test('what was acknowledged and has no value is wrong; what nobody wrote is only
   assert.deepEqual([figures.missed, figures.wrong], [50, 0]);
 });
 
-test('failures are counted by code, and are no latencies', async () => {
+test('failed requests are counted by error code, and excluded from the latencies', async () => {
   const figures = await measured(
     storeOf((request) => {
       if (request > 10 && request % 100 === 0) throw new TorcError('unavailable', 'nobody is there');
@@ -110,7 +110,7 @@ test('failures are counted by code, and are no latencies', async () => {
   assert.deepEqual([figures.failed.get('unavailable')?.count, figures.all.count], [5, 495]);
 });
 
-test('a request fails only when its retries have failed, too', async () => {
+test('a request counts as failed only after all its retries have failed', async () => {
   const failing = new Set([20, 30, 31]);
   const store = storeOf((request) => {
     if (failing.has(request)) throw new TorcError('unavailable', 'nobody is there');

@@ -29,7 +29,7 @@ describe('torc bench', { timeout: 240_000 }, () => {
   });
   after(() => place.remove());
 
-  test('does exactly so many requests, finds what it filled, and leaves keys that can be cleaned up', async () => {
+  test('sends exactly --requests requests, finds every key after --fill, and keeps the keys', async () => {
     const { code, result } = await bench('--keys 50 --fill --verify --requests 2000 --time 60s --distribution zipfian');
     assert.equal(code, 0);
     assert.deepEqual([result.all.answered, result.missed, result.wrong, result.stopped], [2000, 0, 0, false]);
@@ -37,7 +37,7 @@ describe('torc bench', { timeout: 240_000 }, () => {
     assert.equal((await place.sh('torc scan --prefix torc-bench: --count', port)).text, '50\n');
   });
 
-  test('ends with a verdict when it verifies', async () => {
+  test('prints the verification result last with --verify', async () => {
     const lastLine = async (flags: string): Promise<string | undefined> =>
       (await place.sh(`torc bench --keys 1 --requests 10 ${flags}`, port)).text.trimEnd().split('\n').at(-1);
     assert.equal(await lastLine('--reads 100 --verify'), 'verified: 10 reads checked, all correct');
@@ -46,19 +46,19 @@ describe('torc bench', { timeout: 240_000 }, () => {
     assert.equal(await lastLine('--reads 100 --verify'), 'verification failed: 10 incorrect values in 10 reads');
   });
 
-  test('sees a value that belongs to another key', async () => {
+  test('--verify detects a value that belongs to another key', async () => {
     await place.sh('torc get torc-bench:1 | torc put torc-bench:0', port);
     const { code, result } = await bench('--keys 1 --reads 100 --requests 10 --verify');
     assert.deepEqual([code, result.wrong], [1, 10]);
     assert.equal(result.wrongExamples[0], 'torc-bench:0: its value belongs to key 1');
   });
 
-  test('says what never began when the node does not keep up', async () => {
+  test('reports the requests that were never sent when the node cannot sustain --rate', async () => {
     const { result } = await bench('--keys 10 --rate 5000000 --time 500ms --connections 1 --pipeline 2');
     assert.ok(result.neverBegun > 100_000, String(result.neverBegun));
   });
 
-  test('Ctrl-C ends it with the figures so far', async () => {
+  test('Ctrl-C stops the run and prints the results so far', async () => {
     const running = new RunningTorc(place.folder, ['bench', '--port', String(port), '--time', '10m', '--keys', '10']);
     const before = await place.sh('torc info stats --json | jq -r .stats.total_commands_processed', port);
     let now = before;
@@ -71,7 +71,7 @@ describe('torc bench', { timeout: 240_000 }, () => {
     assert.equal(await running.ended, 0);
   });
 
-  test('asks for nothing that makes no sense', async () => {
+  test('exits with 2 for invalid options or an unreachable node', async () => {
     for (const flags of ['--reads 101', '--value-bytes 5', '--distribution normal', '--keys 0', '--rate 0']) {
       assert.equal((await place.sh(`torc bench ${flags}`, port)).code, 2, flags);
     }

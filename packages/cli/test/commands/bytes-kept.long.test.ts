@@ -14,7 +14,7 @@ before(async () => {
 });
 after(() => place.remove());
 
-test('a value that is no UTF-8 is refused as an argument, and taken on standard input', async () => {
+test('torc put rejects invalid UTF-8 as an argument, and accepts it on standard input', async () => {
   const refused = await sh("torc put k $'caf\\xe9'");
   assert.equal(refused.code, 2);
   assert.match(refused.err, /pass it on standard input/);
@@ -23,7 +23,7 @@ test('a value that is no UTF-8 is refused as an argument, and taken on standard 
   assert.equal((await sh('torc get k')).out.toString('hex'), '636166e9');
 });
 
-test('a value that does not fit into its file is a failure', async () => {
+test('torc get fails if the output file has no room for the whole value', async () => {
   assert.equal((await sh('head -c 1000000 /dev/urandom | tee whole | torc put large')).code, 0);
   // Simulates a disk with 100 KiB free: the first write is short, and the next one fails.
   const { code, err } = await sh("trap '' XFSZ; ulimit -f 100; torc get large > part");

@@ -10,7 +10,7 @@ const place = new Place();
 const path = (name: string): string => join(place.folder, 'certs', name);
 after(() => place.remove());
 
-test('an authority, a node and a client', async () => {
+test('torc cert creates a CA, a node certificate for the given hosts, and a client certificate', async () => {
   assert.match((await place.sh('torc cert node n1')).err, /certs\/ca\.key does not exist: run torc cert init first/);
   const made = await place.sh(
     "torc cert init --days 30 && torc cert node n1 --host 'DB1.example.com, 192.0.2.1' --host [2001:db8::1] && torc cert client app --json",
@@ -25,7 +25,7 @@ test('an authority, a node and a client', async () => {
   assert.match(made.text, /"certFile": "certs\/app\.crt"/);
 });
 
-test('files that are there stay, unless they are renewed', async () => {
+test('torc cert overwrites a certificate only with --force, and never overwrites the CA', async () => {
   const before = readFileSync(path('app.key'), 'utf8');
   for (const [line, code, why] of [
     ['torc cert init --force', 1, /a CA is never overwritten/],

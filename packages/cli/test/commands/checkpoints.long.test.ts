@@ -13,7 +13,7 @@ const [backUp = '', restore = '', backUpMember = '', restoreMember = '', waitFor
   ...pages.matchAll(/^```sh\n(.*?)^```$/gms),
 ].map(([, lines = '']) => lines);
 
-describe('the page on checkpoints', { timeout: 600_000 }, () => {
+describe("the manual's commands for checkpoints and upgrades", { timeout: 600_000 }, () => {
   const place = new Place();
   after(() => place.remove());
 
@@ -30,7 +30,7 @@ describe('the page on checkpoints', { timeout: 600_000 }, () => {
     return text;
   }
 
-  test('a node that is alone has again what it had when it was backed up', async () => {
+  test("restore a standalone node's keys and users to their state at the backup", async () => {
     const port = await freeRow(1);
     const start = ['start', '--port', String(port), '--data', join(place.folder, 'data')];
     const node = await place.start(/^torc ready/m, ...start);
@@ -51,7 +51,7 @@ describe('the page on checkpoints', { timeout: 600_000 }, () => {
     await place.sh('rm -r data data-before.* backup');
   });
 
-  test('a backup that was copied into an existing directory is refused, and the nested copy is named', async () => {
+  test('a node refuses to start on a directory with a nested checkpoint, and names the checkpoint', async () => {
     const port = await place.node();
     await place.sh('mkdir empty; redis-cli -p $TORC_PORT save; cp -R node-*/checkpoints/save-* older', port);
     await place.sh(
@@ -64,7 +64,7 @@ describe('the page on checkpoints', { timeout: 600_000 }, () => {
     }
   });
 
-  test('so has a ring, and each of its members can be upgraded while the others go on', async () => {
+  test('restore a ring, and restart one member while the others keep running', async () => {
     const port = await freeRow(3);
     const members = ['n1', 'n2', 'n3'];
     const start = ['dev', '--port', String(port), '--data', join(place.folder, 'data')];

@@ -26,7 +26,7 @@ async function hideInTables(folder: string, byte: number): Promise<void> {
   manifest.close();
 }
 
-describe('the command line and collections', { timeout: 240_000 }, () => {
+describe('CLI commands on collections', { timeout: 240_000 }, () => {
   const place = new Place();
   let node: RunningTorc;
   let port = 0;
@@ -66,13 +66,13 @@ describe('the command line and collections', { timeout: 240_000 }, () => {
     assert.deepEqual([type, length, elements.length, elements.at(-1)], ['stream', 1024, 1024, { id: MAX_ID, fields }]);
   });
 
-  test('scan selects a type, and explain names it', async () => {
+  test('scan --type lists only keys of that type, and explain shows the type of a key', async () => {
     assert.equal((await sh("torc scan --type hash --prefix 'h*'")).text, 'h*\n');
     assert.equal((await sh('torc scan --type list')).text, 'list\n');
     assert.match((await sh('torc explain list')).text, /winner: .* list with a head of \d+ bytes/);
   });
 
-  test('fsck checks the trees, and inspect shows pages as pages', async () => {
+  test('fsck reports unreachable and missing pages, and inspect labels heads and pages', async () => {
     await node.stop();
     const sound = await sh('torc fsck data');
     assert.match(sound.text, /6 collections, \d+ pages.*no errors, no warnings/s);
@@ -91,7 +91,7 @@ describe('the command line and collections', { timeout: 240_000 }, () => {
     assert.match(broken.text, /key "list" in database 0: .*page \d+ is missing/);
   });
 
-  test('verify shows differing pages as pages', () => {
+  test('verify reports a differing page by its number and collection', () => {
     const pages = [{ db: 1, collection: '7:99', page: 3, lacking: 'follower' } as const];
     const differences = [{ leader: 'n1', node: 'n2', verdict: 'differs', leaves: 1, keys: [], pages } as const];
     const text = comparisonText([

@@ -33,7 +33,7 @@ function storedBytes(directory: string): number {
   return names.reduce((sum, name) => sum + (statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0), 0);
 }
 
-test('torc compact on a standalone node: sizes, exit codes and rights', { timeout: 240_000 }, async (t) => {
+test('torc compact shrinks a standalone node, and needs admin rights', { timeout: 240_000 }, async (t) => {
   const place = new Place();
   t.after(() => place.remove());
   const port = await place.node();

@@ -24,7 +24,7 @@ describe('torc completion', { timeout: 480_000 }, () => {
     return text.split('\n').filter((word) => word !== '');
   }
 
-  test('bash knows every command, its options, their values, and directories', async () => {
+  test('bash completes commands, options, option values and directories', async () => {
     const program = await torcProgram('');
     const names = program.commands.map((command) => command.name());
     assert.deepEqual(await inBash(''), [...names, '--help', '--version']);
@@ -38,7 +38,7 @@ describe('torc completion', { timeout: 480_000 }, () => {
     assert.deepEqual(await inBash('start', '--port', ''), []);
   });
 
-  test('zsh takes the script, and each option as its completion wants it', { skip: missing('zsh') }, async () => {
+  test('zsh loads the script, and receives valid option specifications', { skip: missing('zsh') }, async () => {
     // Stubs zsh's completion functions to print the specifications that they receive.
     const line = `torc completion zsh > _torc.zsh; zsh -fc 'compdef() { :; }; _arguments() { print -l -- "$@"; }; _describe() { print -l -- $commands; }; source ./_torc.zsh; CURRENT=2; words=(torc ""); _torc; CURRENT=3; words=(torc start ""); _torc'`;
     const { code, text, err } = await place.sh(line);
@@ -51,7 +51,7 @@ describe('torc completion', { timeout: 480_000 }, () => {
     assert.match(text, /^--data\[data directory\]:data:_files -\/$/m);
   });
 
-  test('fish completes with it', { skip: missing('fish') }, async () => {
+  test('fish completes commands, options and option values', { skip: missing('fish') }, async () => {
     const asked = async (typed: string): Promise<string> => {
       const { text, err } = await place.sh(
         `fish --no-config -c 'torc completion fish | source; complete -C "${typed}"'`,

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { Place } from '@torc/testkit/processes/running-torc';
 
-test('a directory whose log was cut after a clean stop is refused, in the words of the start', async () => {
+test('--config-check reports a truncated commit log with the same message as a real start', async () => {
   const place = new Place();
   after(() => place.remove());
   const node = await place.start(/^torc ready/m, 'start', '--port', '0', '--data', 'd');

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { forgetKey } from '@torc/testkit/processes/forget-key';
 import { memberProcesses } from '../member-processes.ts';
 
-test('they say what a node lacks, wait for it, and find and repair a lost record', { timeout: 480_000 }, async (t) => {
+test('converge waits for a lagging node; verify and repair fix a lost record', { timeout: 480_000 }, async (t) => {
   const { place, port, start, run } = await memberProcesses(t, 1);
   const [, , third] = await Promise.all([start(1), start(2), start(3)]);
   assert.match(await run('torc converge --wait', 0), /^converged/);

@@ -8,7 +8,7 @@ import { freePorts } from '@torc/testkit/processes/free-ports';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { Place } from '@torc/testkit/processes/running-torc';
 
-describe('a node with users, on a plain port and one for TLS', () => {
+describe('a node with ACL users, a plain-text port and a TLS port', () => {
   const place = new Place();
   let authority: TestAuthority;
   let node: TorcProcess;
@@ -29,7 +29,7 @@ describe('a node with users, on a plain port and one for TLS', () => {
     authority[Symbol.dispose]();
   });
 
-  test('flags, variables and URLs all log in', async () => {
+  test('accepts credentials from flags, environment variables and URLs', async () => {
     const login = '--user app --password-file password';
     const lines = [
       `torc put app:1 one ${login} --db 2`,
@@ -41,7 +41,7 @@ describe('a node with users, on a plain port and one for TLS', () => {
     assert.match(text, /^one/m);
   });
 
-  test('each refusal names its cause and what to do', async () => {
+  test('each login or TLS failure is reported with its cause and remedy', async () => {
     const secure = `--port ${tlsPortOf(node)}`;
     for (const [line, code, wanted] of [
       ['torc status', 2, /NOAUTH .*--password-file/],
@@ -62,7 +62,7 @@ describe('a node with users, on a plain port and one for TLS', () => {
     }
   });
 
-  test('torc start refuses a password as a flag, and prints none', async () => {
+  test('torc start rejects a password given as a flag, and never prints a password', async () => {
     const lines = [
       'torc start --requirepass a-secret --config-check',
       'TORC_REQUIREPASS=a-secret torc start --print-config',

@@ -92,7 +92,7 @@ function torc(...args: readonly string[]): Ended {
   return { code: ended.status, out: ended.stdout, err: ended.stderr };
 }
 
-test('three nodes start, serve as one, stop on SIGTERM, and stop when their parent is killed', async () => {
+test('torc dev starts a ring of three, whose nodes stop on SIGTERM or when it is killed', async () => {
   const port = await freeRow(NODES.length);
   // Wait for `torc cluster ready`. The nodes' own `torc ready` lines come too early if they are slow to connect.
   const first = await dev(port, /^torc cluster ready.*\n/m);
@@ -196,7 +196,7 @@ async function bringBack(port: number): Promise<void> {
   assert.deepEqual([isAlive(n1), isAlive(n2), isAlive(n3)], [true, false, true]);
 }
 
-test('beside the data of a node that was alone no ring begins empty', () => {
+test('torc dev refuses a directory that holds the data of a standalone node', () => {
   const data = join(folder, 'lone');
   mkdirSync(join(data, 'node-1'), { recursive: true });
   writeFileSync(join(data, 'node-1', logName(1)), '');
@@ -205,7 +205,7 @@ test('beside the data of a node that was alone no ring begins empty', () => {
   assert.match(err, /node-1 holds the data of a standalone node.*torc start --data .*node-1/);
 });
 
-test('shards that do not fill their hosts are not understood', () => {
+test('torc dev exits with 2 if --nodes is not a multiple of --shards', () => {
   const { code, err } = torc('dev', '--nodes', '5', '--shards', '2', '--data', '/nowhere/at/all');
   assert.equal(code, 2);
   assert.match(err, /--nodes \(5\) must be a multiple of --shards \(2\)/);

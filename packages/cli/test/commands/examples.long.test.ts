@@ -21,7 +21,7 @@ function examplesOf(help: string): string[] {
 /** Examples that may exit with 1, such as those that refer to a key or data centre that does not exist. */
 const MAY_FAIL = /^torc del code backup|^eval |^torc dc \w+ east /;
 
-describe('the examples of', { timeout: 480_000 }, async () => {
+describe('the examples in the help texts', { timeout: 480_000 }, async () => {
   const place = new Place();
   let port = 0;
   /** Port of the first standby node. The examples refer to the two standbys as ports 7382 and 7383. */
@@ -52,7 +52,7 @@ describe('the examples of', { timeout: 480_000 }, async () => {
   after(() => place.remove());
 
   for (const [name, lines] of examples) {
-    test(`torc ${name}`, async () => {
+    test(`every example in torc ${name} --help runs`, async () => {
       assert.ok(lines.length >= 2, 'a help without examples');
       for (const line of lines) {
         if (/^torc (start|dev)(?!.*--(print-config|config-check))/.test(line)) await startsAndStops(line);

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { memberProcesses } from '../member-processes.ts';
 
-test('hints are listed while a majority is away, capped by age, and delivered; then the horizon passes them', {
+test('without a majority hints are listed and limited by age; their delivery lets tombstones be purged', {
   timeout: 240_000,
 }, async (t) => {
   const { port, start, run } = await memberProcesses(t, 3, '--hint-age 1s --tombstone-grace 1s');

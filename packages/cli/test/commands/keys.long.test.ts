@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Place, type Ran } from '@torc/testkit/processes/running-torc';
 
-const NODES = ['a node that is alone', 'a ring'] as const;
+const NODES = ['a standalone node', 'a ring'] as const;
 
 for (const kind of NODES) {
-  describe(`commands on keys, and ${kind}`, { timeout: 240_000 }, () => {
+  describe(`key commands on ${kind}`, { timeout: 240_000 }, () => {
     const place = new Place();
     let port = 0;
     const sh = (line: string): Promise<Ran> => place.sh(line, port);
@@ -16,7 +16,7 @@ for (const kind of NODES) {
     });
     after(() => place.remove());
 
-    test('bytes go in and come out as they are, by argument and by pipe', async () => {
+    test('put and get preserve bytes exactly, from an argument or a pipe', async () => {
       const put = await sh(
         "printf '\\x00\\xff\\r\\n\\x80 ' | torc put bytes && torc put text 'grüße' && torc put empty ''",
       );
@@ -33,7 +33,7 @@ for (const kind of NODES) {
       assert.deepEqual([key, values], ['bytes', [{ hex: '00ff0d0a8020' }]]);
     });
 
-    test('what is absent is 1, what nobody can be asked is 2, and standard output stays empty', async () => {
+    test('a missing key exits with 1, a usage or connection error with 2, and neither prints output', async () => {
       const absent = await sh('torc get nobody');
       assert.deepEqual([absent.code, absent.text, absent.err], [1, '', 'torc: "nobody" has no value\n']);
       const closed = await place.sh('torc get nobody', 1);
@@ -52,14 +52,14 @@ for (const kind of NODES) {
       }
     });
 
-    test('del says which keys were not there', async () => {
+    test('del reports the keys that did not exist', async () => {
       await sh('torc put one 1 && torc put two 2');
       const both = await sh('torc del one three two');
       assert.deepEqual([both.code, both.text, both.err], [1, 'deleted 2 keys\n', 'torc: "three" does not exist\n']);
       assert.equal((await sh('torc get one')).code, 1);
     });
 
-    test('scan lists keys whose bytes no shell takes, and they can be deleted by it', async () => {
+    test('scan --hex lists binary keys, and del --hex deletes them', async () => {
       const made =
         "torc put scan:a 1 && torc put 'scan:b c' 1 && torc put --hex 7363616e3a00ff0a 1 && torc put other 1";
       assert.equal((await sh(made)).code, 0);
@@ -77,13 +77,13 @@ for (const kind of NODES) {
       assert.match(broken.err, /pass it in hexadecimal with --hex/);
     });
 
-    test('a value goes when its time has come', async () => {
+    test('a value written with --ttl expires after that time', async () => {
       assert.equal((await sh('torc put brief x --ttl 1ms')).code, 0);
       assert.equal((await sh('torc get brief')).code, 1);
       assert.equal((await sh('torc put long x --ttl 1d && torc get long')).code, 0);
     });
 
-    test('info and explain', async () => {
+    test('info prints a section as text or JSON, and explain traces a read', async () => {
       assert.match((await sh('torc info torc')).text, /^# Torc\ntorc_boot:1\n/);
       const { server } = JSON.parse((await sh('torc info server --json')).text) as { server: { tcp_port: string } };
       assert.equal(server.tcp_port, String(port));
@@ -94,7 +94,7 @@ for (const kind of NODES) {
       assert.match((await sh('torc explain why')).text, /^key: database 0.*\n(.*\n)*.*durable: yes/);
     });
 
-    test('levels, contexts and versions', async () => {
+    test('writes with the same --context create siblings, and an impossible --level fails', async () => {
       await versions(sh);
       const put = await sh('torc put k v --level 4');
       assert.equal(put.code, 1);

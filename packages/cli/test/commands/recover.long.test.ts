@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { memberProcesses } from '../member-processes.ts';
 
-test('it names what may be missing, and goes on with what is left only when told to', {
+test('torc recover reports the possible data loss, and recovers only with --accept-loss', {
   timeout: 480_000,
 }, async (t) => {
   const { place, port, start, run } = await memberProcesses(t, 3);

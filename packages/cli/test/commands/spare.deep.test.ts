@@ -15,7 +15,7 @@ interface RingJson {
 
 const KEYS = 'a b c d e f';
 
-test('spares keep the replicas of a node that is away, until it is back', { timeout: 480_000 }, async (t) => {
+test('spare nodes hold the replicas of a killed node until it returns', { timeout: 480_000 }, async (t) => {
   const place = new Place();
   t.after(() => place.remove());
   const port = await freeRow(4);

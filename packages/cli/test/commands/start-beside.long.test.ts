@@ -6,11 +6,11 @@ import { after, describe, test } from 'node:test';
 import { freeRow } from '@torc/testkit/processes/free-ports';
 import { Place } from '@torc/testkit/processes/running-torc';
 
-describe('torc start, beside others', { timeout: 240_000 }, () => {
+describe('starting while other nodes are running', { timeout: 240_000 }, () => {
   const place = new Place();
   after(() => place.remove());
 
-  test('--config-check says whether it would start, makes nothing, and can be asked beside the running node', async () => {
+  test('--config-check predicts the result of a start, creates no files, and works while a node runs', async () => {
     const fresh = await place.sh('torc start --config-check --data fresh');
     assert.deepEqual([fresh.code, fresh.err], [0, '']);
     assert.match(
@@ -39,7 +39,7 @@ describe('torc start, beside others', { timeout: 240_000 }, () => {
     );
   });
 
-  test('a node of torc dev that cannot start ends it with code 1', async () => {
+  test('torc dev exits with 1 if the port of one of its nodes is taken', async () => {
     const port = await freeRow(2);
     await place.node('--port', String(port + 1));
     const { code, err } = await place.sh(`torc dev --port ${port} --nodes 2 --data taken`);

@@ -29,7 +29,7 @@ describe('torc start', { timeout: 600_000 }, () => {
     ['TORC_FILTER_BITS=41 torc start', /TORC_FILTER_BITS: invalid value "41" for filter-bits: .* from 0 to 40/],
     ['torc start --config nowhere.toml', /nowhere\.toml: there is no such file/],
   ] as const) {
-    test(`${line} is not understood, and nothing is started`, async () => {
+    test(`${line} exits with 2, and creates no data directory`, async () => {
       const { code, text, err } = await place.sh(line);
       assert.deepEqual([code, text], [2, '']);
       assert.match(err, message);
@@ -37,7 +37,7 @@ describe('torc start', { timeout: 600_000 }, () => {
     });
   }
 
-  test('beside a service of Kubernetes that is named torc, too, the port is what it would be', async () => {
+  test('ignores the TORC_PORT variable that Kubernetes sets for a service named torc', async () => {
     const links = { TORC_PORT: 'tcp://10.96.0.12:6379', TORC_METRICS_PORT: 'tcp://10.96.0.13:80' };
     const { code, text } = await place.sh('torc start --print-config', 1, links);
     assert.equal(code, 0);
@@ -47,7 +47,7 @@ describe('torc start', { timeout: 600_000 }, () => {
     assert.doesNotMatch(err, /TORC_PORT/);
   });
 
-  test('a node serves with the settings of a file', async () => {
+  test('applies the settings of the --config file', async () => {
     writeFileSync(join(place.folder, 'torc.toml'), 'max-value-bytes = 100\n');
     const port = await place.node('--config', join(place.folder, 'torc.toml'));
     const large = await place.sh('head -c 101 /dev/zero | torc put k', port);

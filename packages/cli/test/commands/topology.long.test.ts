@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { freeRow } from '@torc/testkit/processes/free-ports';
 import { Place, type RunningTorc } from '@torc/testkit/processes/running-torc';
 
-test('it lists changes, and replaces voters only when most are gone and it is told to', {
+test('torc topology lists changes, and replaces voters only with --accept-loss after a majority is lost', {
   timeout: 480_000,
 }, async (t) => {
   const place = new Place();

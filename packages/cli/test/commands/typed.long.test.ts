@@ -4,7 +4,7 @@ import { after, describe, test } from 'node:test';
 import { packageVersion } from '../../src/version.ts';
 import { Place } from '@torc/testkit/processes/running-torc';
 
-describe('torc, as fingers type it', { timeout: 480_000 }, () => {
+describe('command aliases and output', { timeout: 480_000 }, () => {
   const place = new Place();
   after(() => place.remove());
 
@@ -14,7 +14,7 @@ describe('torc, as fingers type it', { timeout: 480_000 }, () => {
     });
   }
 
-  test('torc help is torc --help, also of one command', async () => {
+  test('torc help [command] prints the same as torc [command] --help', async () => {
     for (const [typed, meant] of [
       ['torc help', 'torc --help'],
       ['torc help get', 'torc get --help'],
@@ -25,7 +25,7 @@ describe('torc, as fingers type it', { timeout: 480_000 }, () => {
     }
   });
 
-  test('a command whose reader has left ends without a complaint', async () => {
+  test('a command exits quietly with 0 when its output pipe is closed', async () => {
     for (const line of [
       'torc nosuch --help',
       'torc start --print-config',
@@ -37,7 +37,7 @@ describe('torc, as fingers type it', { timeout: 480_000 }, () => {
     }
   });
 
-  test('a node without readers goes on, and says what it takes of memory and disk', async () => {
+  test('torc status and torc info report the disk and memory use of a node after a write', async () => {
     const port = await place.node('--memory', '300mb');
     assert.equal((await place.sh('torc set greeting hello && torc get greeting', port)).text, 'stored\nhello');
     const { text } = await place.sh("torc status --json | jq '.diskBytes > 0 and .engine.tableBytes == 0'", port);

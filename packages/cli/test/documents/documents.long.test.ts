@@ -42,7 +42,7 @@ const TUTORIAL = 'docs/start/tutorial.md';
 const blocks = printedBlocks();
 const isInTutorial = ({ at }: PrintedBlock): boolean => at.startsWith(`${TUTORIAL}:`);
 
-describe('documents', { timeout: 900_000 }, () => {
+describe('the README and the manual', { timeout: 900_000 }, () => {
   const place = new Place();
   let ring = 0;
   /** Counts the code blocks run so far, so that the nodes that npm starts get a separate directory for each block. */
@@ -60,7 +60,7 @@ describe('documents', { timeout: 900_000 }, () => {
   });
   after(() => place.remove());
 
-  test('what is not run is printed somewhere', () => {
+  test('every pattern in the list of skipped commands matches a documented command', () => {
     const all = blocks.flatMap((block) => commandsOf(block).map(({ command }) => command));
     for (const [command] of NOT_RUN)
       assert.ok(
@@ -69,14 +69,14 @@ describe('documents', { timeout: 900_000 }, () => {
       );
   });
 
-  test(TUTORIAL, () => runCommands(blocks.filter(isInTutorial).flatMap(commandsOf)));
+  test(`the commands of ${TUTORIAL} succeed`, () => runCommands(blocks.filter(isInTutorial).flatMap(commandsOf)));
 
   for (const block of blocks.filter((one) => !isInTutorial(one))) {
     const commands = commandsOf(block).filter(({ command }) => !NOT_RUN.some(([one]) => one.test(command)));
     const run = commands.some(({ command }) => command.includes(IMPORTS_REDIS)) ? runImports : runCommands;
-    if (commands.length > 0) test(block.at, () => run(commands));
-    if (block.language === 'js') test(block.at, () => runProgram(block));
-    if (block.language === 'redis') test(block.at, () => runExchange(block));
+    if (commands.length > 0) test(`the commands at ${block.at} succeed`, () => run(commands));
+    if (block.language === 'js') test(`the program at ${block.at} prints its output`, () => runProgram(block));
+    if (block.language === 'redis') test(`the replies at ${block.at} are as shown`, () => runExchange(block));
   }
 
   async function runExchange(block: PrintedBlock): Promise<void> {

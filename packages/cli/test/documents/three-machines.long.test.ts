@@ -25,7 +25,7 @@ function stepsOf(page: string, heading: string): readonly [prepare: string, star
   return [prepare, start.replace(/^torc start/m, 'exec $&'), use];
 }
 
-test('the recipes give a ring with TLS and a user limited to app:*, and add a node to it', {
+test("the manual's steps deploy a ring with TLS and a user limited to app:*, and add a node", {
   skip: noHosts || redisCliMissing,
 }, async () => {
   const [prepare, start, use] = stepsOf('deploy.md', 'Three machines');

@@ -31,7 +31,7 @@ describe('torc export', { skip: torcOnly || redisServerMissing }, () => {
   const load = (file: string): Promise<RedisProcess> =>
     RedisProcess.start('--dir', place.folder, '--dbfilename', file, '--sanitize-dump-payload', 'yes');
 
-  test('keys that came from redis-server go back to it unchanged', async () => {
+  test('keys copied from redis-server are unchanged after it loads the export', async () => {
     await using source = await RedisProcess.start();
     using original = await RawClient.connect(source.port);
     await writeEveryType(original);
@@ -74,7 +74,7 @@ describe('torc export', { skip: torcOnly || redisServerMissing }, () => {
     assert.equal(await run(client, 'FCALL', 'f3', 0), 7);
   });
 
-  test('torc scan also lists the keys of all nodes', async () => {
+  test('torc scan lists the keys of all nodes despite --key-scope node', async () => {
     await run(torc, 'SELECT', 2);
     await run(torc, 'MSET', ...Array.from({ length: 100 }, (_, at) => [at, '']).flat());
     await run(torc, 'SELECT', 0);
@@ -82,7 +82,7 @@ describe('torc export', { skip: torcOnly || redisServerMissing }, () => {
     assert.equal(text, '100\n100\n');
   });
 
-  test('field expiries are named as lost in an RDB file, and kept in JSON Lines', async () => {
+  test('field expiries are reported as lost in an RDB file, and kept in JSON Lines', async () => {
     await writeFieldExpiries(torc);
     const rdb = await place.sh('torc export fields.rdb --databases 0 --json', port);
     const { lossCounts, losses } = JSON.parse(rdb.text) as { lossCounts: object; losses: { key: string }[] };

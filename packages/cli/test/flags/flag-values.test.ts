@@ -6,7 +6,7 @@ import { parseShare, parseSize, parseWhole, sizeText } from '../../src/flags/fla
 
 const MIB = 1024 * 1024;
 
-test('a size is bytes, or a number with a unit, in either case', () => {
+test('a size parses as bytes or as a number with a case-insensitive unit', () => {
   for (const [bytes, forms] of [
     [4096, ['4096', '4kb', '4KiB', '4096b', '4096 bytes']],
     [64 * MIB, ['64mb', '64MB', '64Mi', '64 mib']],
@@ -21,7 +21,7 @@ test('a size is bytes, or a number with a unit, in either case', () => {
   assert.equal(parseSize('0', 0, 10), 0);
 });
 
-test('what is no size, or out of range, is refused with what would be right', () => {
+test('an invalid or out-of-range size is rejected with the valid range', () => {
   for (const text of [
     '',
     'mb',
@@ -51,13 +51,13 @@ test('what is no size, or out of range, is refused with what would be right', ()
   }
 });
 
-test('a size is written as a flag takes it', () => {
+test('a parsed size is formatted back to the same flag text', () => {
   for (const text of ['0', '1', '4095', '4kb', '6kb', '64mb', '1536mb', '3gb']) {
     assert.equal(sizeText(parseSize(text, 0, 2 ** 50)), text);
   }
 });
 
-test('whole numbers and shares have their range, and no other form', () => {
+test('integers and fractions are rejected if they are malformed or out of range', () => {
   assert.equal(parseWhole('7', 1, 10), 7);
   assert.equal(parseShare('0.25', 0.01, 4), 0.25);
   for (const text of ['', '-1', '1.5', 'x', '11', '1e1']) assert.throws(() => parseWhole(text, 1, 10), /from 1 to 10/);

@@ -16,7 +16,7 @@ function mastersOf(cluster: Cluster): readonly number[] {
   return [...new Set(cluster.slots.map(([master = '']) => Number(master.split(':')[1])))].toSorted((a, b) => a - b);
 }
 
-test('add, remove and replace lose nothing, and fail no request twice', { timeout: 480_000 }, async (t) => {
+test('add, remove and replace lose no write, and no request fails twice', { timeout: 480_000 }, async (t) => {
   await using ring = new ChangingRing();
   await ring.found(3);
   const load = new CheckedLoad({ ports: () => ring.ports, clients: 4, thinkMs: 10, valueBytes: 100 });
@@ -62,7 +62,7 @@ test('add, remove and replace lose nothing, and fail no request twice', { timeou
   assert.match((await ring.run('torc moves')).text, /add n4 +done[^]*remove n1 +done[^]*replace n3 n5 +done/);
 });
 
-test('with --redirect moved a client of Redis Cluster finds a node that joined', { timeout: 480_000 }, async (t) => {
+test('with --redirect moved, a Redis Cluster client discovers a new node', { timeout: 480_000 }, async (t) => {
   await using ring = new ChangingRing('--redirect', 'moved');
   await ring.found(3);
   const cluster = new Cluster([{ host: '127.0.0.1', port: ring.node('n1').port }]);

@@ -68,7 +68,7 @@ test('a new ring keeps transactions atomic through a failover, a lost disk and a
   await ring.run('torc verify');
 });
 
-test('an existing ring ignores the flag, and is unsharded by torc db', LIMIT, async () => {
+test('an existing ring ignores --unsharded, but obeys torc db unshard', LIMIT, async () => {
   await using ring = new ChangingRing();
   await ring.found(3);
   const n3 = ring.node('n3');
@@ -95,7 +95,7 @@ test('an existing ring ignores the flag, and is unsharded by torc db', LIMIT, as
   assert.match((await ring.run('torc topology history')).text, /unsharded databases: 2/);
 });
 
-test('a standalone node warns about transactions, and keeps them when it becomes a ring', LIMIT, async () => {
+test('a standalone node that becomes a ring warns before sharding, and keeps MULTI working', LIMIT, async () => {
   await using ring = new ChangingRing();
   const lone = await ring.lone();
   assert.deepEqual(await incrementBoth(lone.port, 3), [1, 1]);
@@ -113,7 +113,7 @@ test('a standalone node warns about transactions, and keeps them when it becomes
   await ring.holds(2);
 });
 
-test('nodes that join a founder get its layout', LIMIT, async () => {
+test("a joining node adopts the database layouts of the ring's founder", LIMIT, async () => {
   const port = await freeRow(2);
   await using n1 = await TorcProcess.begin(
     '--bootstrap',

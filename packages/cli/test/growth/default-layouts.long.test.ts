@@ -61,7 +61,7 @@ test('a member that starts empty while the others are down joins their ring when
   await ring.run('torc verify');
 });
 
-test('the only listed member of an earlier ring rejoins on an empty disk when the others call it', LIMIT, async () => {
+test('the only member in --peers rejoins on an empty disk when later members contact it', LIMIT, async () => {
   await using ring = new ChangingRing();
   await ring.found(1, '--unsharded', 'none', '--partitions', '16');
   const n1 = ring.node('n1');
@@ -129,7 +129,7 @@ test(
   },
 );
 
-test('nodes that join at the same time shard database 0', LIMIT, async () => {
+test('database 0 is sharded when three nodes join a ring of one at the same time', LIMIT, async () => {
   await using ring = new ChangingRing();
   await ring.found(1, ...DEFAULTS);
   await ask(ring.node('n1'), 'SET', 'greeting', 'hello');

@@ -8,7 +8,7 @@ import { joined, statusOf } from '@torc/testkit/processes/torc-ring';
 import { ChangingRing } from '@torc/testkit/processes/changing-ring';
 import { CheckedLoad } from '@torc/testkit/load/checked-load';
 
-test('it keeps its data, its connections and its command line', { timeout: 480_000 }, async (t) => {
+test('a standalone node that becomes a ring keeps its data, clients and flags', { timeout: 480_000 }, async (t) => {
   await using ring = new ChangingRing();
   const lone = await ring.lone();
   using watcher = await RawClient.connect(lone.port);

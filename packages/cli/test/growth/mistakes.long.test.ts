@@ -13,7 +13,7 @@ import { ChangingRing, type RingNode } from '@torc/testkit/processes/changing-ri
 
 const MIB = 1024 * 1024;
 
-describe('a lone node', { timeout: 480_000 }, () => {
+describe('a standalone node', { timeout: 480_000 }, () => {
   const ring = new ChangingRing();
   let lone: RingNode;
   let waiting: RingNode;
@@ -24,7 +24,7 @@ describe('a lone node', { timeout: 480_000 }, () => {
   });
   after(() => ring[Symbol.asyncDispose]());
 
-  test('torc get tells a stopped node and a waiting one from an absent one', async (t) => {
+  test('torc get has specific messages for a suspended node and for a standby node', async (t) => {
     process.kill(lone.process.pid, 'SIGSTOP');
     t.after(() => process.kill(lone.process.pid, 'SIGCONT'));
     assert.match(
@@ -34,7 +34,7 @@ describe('a lone node', { timeout: 480_000 }, () => {
     assert.match((await ring.place.sh('torc get k', waiting.port)).err, /LOADING .* waiting for torc add/);
   });
 
-  test('torc add names the typed address, and the cure of each mistake', async (t) => {
+  test('torc add explains each kind of wrong address, and gives the remedy', async (t) => {
     const [unused, otherPeerPort] = [await freeRow(1), await freeRow(1)];
     const odd = await ring.standby('n3', '--peer-port', String(otherPeerPort));
     t.after(() => odd.process.kill());
@@ -56,7 +56,7 @@ describe('a lone node', { timeout: 480_000 }, () => {
     }
   });
 
-  test('stays alone when the new node has room for its data but not for the reserve, or is too old', async (t) => {
+  test('stays standalone if the new node lacks space for the disk reserve, or runs an older release', async (t) => {
     const port = await freeRow(1);
     const credentials = new NodeCredentials({}, 'small');
     const keeper = { node: 'small', credentials: credentials.peers, refused: () => {} };
@@ -77,20 +77,20 @@ describe('a ring', { timeout: 480_000 }, () => {
   before(() => ring.found(2));
   after(() => ring[Symbol.asyncDispose]());
 
-  test('violates nothing by getting its third member', async () => {
+  test('reports no placement violation when its third member is added', async () => {
     const n3 = await ring.standby('n3');
     assert.doesNotMatch((await ring.run(`torc add 127.0.0.1:${n3.port} --yes`)).text, /violated/);
     await n3.process.ready();
   });
 
-  test('shows a quiesced member as such, until it may lead again', async () => {
+  test('shows a member as quiesced in torc status until torc quiesce --end', async () => {
     await ring.run(`torc quiesce localhost:${ring.node('n3').port}`);
     assert.match((await ring.place.sh('torc status', ring.ports[0])).text, /^n3 +quiesced [^]*n3 is quiesced until/m);
     await ring.run('torc quiesce n3 --end');
     assert.match((await ring.place.sh('torc status', ring.ports[0])).text, /^n3 +up /m);
   });
 
-  test('removes a founder by its address, and tells it how to come back', async () => {
+  test('removes a founding member by its address, and that node logs how to rejoin', async () => {
     const n2 = ring.node('n2');
     assert.match((await ring.run('torc remove 127.0.0.1:1 --yes', 1)).err, /127\.0\.0\.1:1 is not a member/);
     await ring.run(`torc remove 127.0.0.1:${n2.port} --fewer-copies --yes`);

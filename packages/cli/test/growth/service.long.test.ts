@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ChangingRing } from '@torc/testkit/processes/changing-ring';
 import { CheckedLoad } from '@torc/testkit/load/checked-load';
 
-test('a member is quiesced and rebooted; a data centre is fenced, comes back, and is evacuated', {
+test('no write is lost when a member is quiesced, and a data centre is fenced, restored and evacuated', {
   timeout: 480_000,
 }, async (t) => {
   await using ring = new ChangingRing();

@@ -11,7 +11,7 @@ import { ChangingRing } from '@torc/testkit/processes/changing-ring';
 
 const LONG = { timeout: 480_000 };
 
-test('a change is paused, shown, resumed and cancelled, and its name is free again', LONG, async () => {
+test("adding a node can be paused, resumed and cancelled, and the node's name can be reused", LONG, async () => {
   await using ring = new ChangingRing();
   await ring.found(3);
   const n4 = await ring.standby('n4');
@@ -35,7 +35,7 @@ test('a change is paused, shown, resumed and cancelled, and its name is free aga
   await again.process.restart();
 });
 
-test('a lone node with a secret grows, a member comes back on an empty disk, and all but one leave', LONG, async () => {
+test('a standalone node with a secret grows to three, survives a lost disk, and shrinks to one', LONG, async () => {
   await using ring = new ChangingRing();
   const secretOf = (name: string): readonly string[] => {
     writeFileSync(join(ring.place.folder, name), name.repeat(32));
@@ -69,7 +69,7 @@ test('a lone node with a secret grows, a member comes back on an empty disk, and
   assert.equal((await ring.run('torc get kept --level strict')).text.trim(), '1');
 });
 
-test('a lone node takes the name of its certificate, and new members get the users', LONG, async () => {
+test('a standalone node is named after its certificate, and new members get its users', LONG, async () => {
   using authority = await TestAuthority.make();
   await using ring = new ChangingRing('--tls-cluster');
   writeFileSync(join(ring.place.folder, 'password'), 'sesame');
@@ -88,7 +88,7 @@ test('a lone node takes the name of its certificate, and new members get the use
   assert.equal((await ring.run(`${torc} get kept --port ${n3.port} --level all`)).text.trim(), '1');
 });
 
-test('a lone node becomes a ring for nodes that join it at once', LONG, async () => {
+test('a standalone node becomes a ring when three nodes join it at the same time', LONG, async () => {
   await using ring = new ChangingRing();
   await ring.lone();
   await ring.run('torc put kept 1');

@@ -75,7 +75,7 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     assert.equal(problems.at(-1)?.problem, 'database 0 has 1 key more than the source');
   });
 
-  test('names what it cannot hold, as its dry run predicts, and leaves no part of such a key', async () => {
+  test('reports oversized keys as the dry run predicts, and writes no part of them', async () => {
     const large = 'x'.repeat(2 ** 20 + 1);
     await run(source, 'MSET', 'fits', 'a', 'large\x1b[31m', large);
     await run(source, 'RPUSH', 'list', ...Array.from({ length: 3000 }, (_, at) => at), large);
@@ -110,7 +110,7 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     assert.equal((await sh(`redis-cli -p ${redis.port} --rdb - | torc import - --dry-run`)).code, 0);
   });
 
-  test("keeps the target's own data unless it has a whole replacement, and --replace allows it", async () => {
+  test("overwrites the target's data only with --replace, and only with a complete value", async () => {
     const other = LIBRARY.replace('42', '43');
     await run(target, 'FUNCTION', 'LOAD', LIBRARY);
     save('library.jsonl', linesOf({ type: 'library', value: other }));
@@ -161,7 +161,7 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     await assertSameDatabase(redis.port, port, 1, 0);
   });
 
-  test('--follow ends equal to a source under writes, with the connection cut once', async () => {
+  test('--follow makes the target equal to a source under writes, despite a dropped connection', async () => {
     await using followed = await RedisProcess.start(...SOURCE_FLAGS);
     await followUnderWrites(place, followed.port, port);
   });

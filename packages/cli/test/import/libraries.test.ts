@@ -57,13 +57,13 @@ function restoreInto(context: TestContext, ring: Ring): Promise<string[]> {
 }
 
 for (const [name, copyInto] of Object.entries({ 'an import': importInto, 'a restore': restoreInto })) {
-  test(`${name} puts a library that one node already has on a majority`, async (context) => {
+  test(`${name} reloads a function library that only one node has, so a majority stores it`, async (context) => {
     const ring = new Ring(SOURCE);
     assert.deepEqual(await copyInto(context, ring), []);
     assert.equal(ring.onMajority, SOURCE);
   });
 
-  test(`${name} reports a library that has other code, and does not replace it`, async (context) => {
+  test(`${name} reports a function library whose code differs, and does not replace it`, async (context) => {
     const ring = new Ring(OTHER_SOURCE);
     assert.match((await copyInto(context, ring)).join(), /\blib\b/);
     assert.equal(ring.onMajority, undefined);

@@ -66,7 +66,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     await assertSameDatabase(redis.port, port, 0);
   });
 
-  test('--follow leaves no key behind that a late write created again after it had expired', async () => {
+  test('--follow deletes an expired key that a delayed write recreated in the target', async () => {
     await using redis = await RedisProcess.start(...SOURCE_FLAGS, '--enable-debug-command', 'yes');
     const port = await place.node();
     using source = await RawClient.connect(redis.port);
@@ -84,7 +84,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     assert.equal(await run(target, 'GET', 'hits'), null);
   });
 
-  test('an interrupted import leaves no part of a collection, and says how to go on', async () => {
+  test('an interrupted import leaves no partial collection, and says how to import again', async () => {
     const port = await place.node();
     using target = await RawClient.connect(port);
     const part = { key: 'list', type: 'list', value: Array.from({ length: 1000 }, () => 'x'.repeat(100)), more: true };
@@ -195,7 +195,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     assert.match((await place.sh(`${command} --replace`, port)).err, /is moving slots/);
   });
 
-  test('writes each element once, although the node that it was given is killed', async () => {
+  test('writes each element exactly once, although the node that it connected to is killed', async () => {
     await using ring = await TorcRing.start(3);
     const value = Array.from({ length: 3000 }, (_, at) => String(at));
     const entries = value.map((n) => ({ id: `1-${n}`, fields: { n } }));
@@ -218,7 +218,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     assert.match(text, /^verified 18,120 keys/m);
   });
 
-  test('--follow ends equal in a ring that loses a node', async () => {
+  test('--follow makes a ring equal to the source, although a node is killed', async () => {
     await using ring = await TorcRing.start(3, () => '', '--unsharded', '1-15');
     await using redis = await RedisProcess.start(...SOURCE_FLAGS);
     await followUnderWrites(place, redis.port, ring.node(1).port, async () => {

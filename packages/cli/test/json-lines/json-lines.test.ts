@@ -24,7 +24,7 @@ function encoded(events: readonly RdbEvent[]): string {
   return events.map((event) => encoder.encode(event)).join('');
 }
 
-test('a clean file gives its keys', () => {
+test('a valid file is decoded into the events for its keys', () => {
   assert.deepEqual(decoded(CLEAN), [
     { kind: 'string', key: { db: 0, name: Buffer.from('grüße'), expiresAtMs: undefined }, value: Buffer.from('😀') },
     { kind: 'begin', key: { db: 3, name: Buffer.of(0, 255), expiresAtMs: undefined }, type: 'list' },
@@ -33,7 +33,7 @@ test('a clean file gives its keys', () => {
   ]);
 });
 
-test('a file as people save it gives the same keys, however it is split', () => {
+test('byte-order marks, line endings, UTF-16 and chunk sizes do not change the decoded keys', () => {
   const windows = CLEAN.replaceAll('\n', '\r\n');
   const variants = {
     'byte-order mark': `\uFEFF${CLEAN}`,

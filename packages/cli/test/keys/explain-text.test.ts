@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { explainText } from '../../src/keys/explain-text.ts';
 
-test('released labels are shown in the terms of the manual', () => {
+test('torc explain translates the labels of TORC.EXPLAIN into the terms of the manual', () => {
   for (const [reply, shown] of [
     ['key: bucket 0 (db0), slot 5', 'key: database 0 (db0), slot 5'],
     ['partition: 7 of class default, placement 1, epoch 3', 'partition: 7, replica set version 1, topology epoch 3'],

@@ -23,18 +23,18 @@ function unquoted(text: string): Buffer {
   );
 }
 
-test('on a terminal nothing is a control character but ends of lines and tabs', () => {
+test('terminal output contains no control characters except newlines and tabs', () => {
   fc.assert(fc.property(bytes, (value) => !/[\p{Cc}\p{Cf}]/u.test(printable(value).replaceAll(/[\n\t]/g, ''))));
   assert.equal(printable(Buffer.from('two\nlines of grüße')), 'two\nlines of grüße');
   assert.equal(printable(Buffer.from('\u001b[31mred')), String.raw`"\x1b[31mred"`);
 });
 
-test('in quotes every value has a text of its own', () => {
+test('quoting any bytes is reversible', () => {
   fc.assert(fc.property(bytes, (value) => unquoted(quoted(value)).equals(value)));
   assert.equal(quoted(Uint8Array.of(0, 0xff, 0x22, 0x5c, 0x0a)), String.raw`"\x00\xff\"\\\n"`);
 });
 
-test('from JSON every byte comes back', () => {
+test('any bytes survive a round trip through the JSON output', () => {
   fc.assert(
     fc.property(bytes, (value) => {
       const read = JSON.parse(JSON.stringify(jsonBytes(value))) as string | { hex: string };
@@ -44,7 +44,7 @@ test('from JSON every byte comes back', () => {
   assert.deepEqual(jsonBytes(Buffer.from('\ufeffmarked')), '\ufeffmarked');
 });
 
-test('a pipe is given one value, byte for byte, or nothing; a terminal is shown all', () => {
+test('torc get writes one exact value or nothing to a pipe, and lists all siblings on a terminal', () => {
   const key = Buffer.from('k');
   const [one, two] = [Buffer.from([0, 1]), Buffer.from('two')];
   const reading = (...values: Buffer[]): { values: Buffer[]; context: Context } => ({ values, context: Context.EMPTY });

@@ -6,11 +6,11 @@ import { torcProgram } from '../../src/program.ts';
 import { commandLinePage } from './command-line-page.ts';
 import { holdPage } from './held-page.ts';
 
-test('docs/reference/command-line.md is made from the commands', async () => {
+test('docs/reference/command-line.md is up to date with the help of the commands', async () => {
   holdPage('command-line.md', commandLinePage(await torcProgram('')));
 });
 
-test('every command has its exit codes in the one table', async () => {
+test('the table of exit codes lists every command exactly once', async () => {
   const names = (await torcProgram('')).commands.map((command) => command.name());
   assert.deepEqual(EXIT_CODES.flatMap(({ commands }) => commands).sort(), names.sort());
 });

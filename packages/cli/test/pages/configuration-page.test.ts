@@ -3,6 +3,6 @@ import { test } from 'node:test';
 import { configurationPage } from './configuration-page.ts';
 import { holdPage } from './held-page.ts';
 
-test('docs/reference/configuration.md is made from the table of settings', () => {
+test('docs/reference/configuration.md is up to date with the table of settings', () => {
   holdPage('configuration.md', configurationPage());
 });

@@ -18,7 +18,7 @@ for (const [page, heading, warning] of [
   ['operating/autoscaling.md', 'Autoscaling', /--autoscale` is a one-way step/],
   ['operating/runbook.md', 'TorcNotReady', /leaders-differ`: a member still runs release 0\.0/],
 ] as const) {
-  test(`${page} warns under "${heading}"`, () => {
+  test(`docs/${page} has the required warning in its section "${heading}"`, () => {
     assert.match(sectionOf(page, heading), warning);
   });
 }

@@ -10,7 +10,7 @@ function viewOf(answers: Readonly<Record<string, object>>): ClusterView {
   return { ring: { members }, answers: new Map(Object.entries(answers)) } as unknown as ClusterView;
 }
 
-test('hints are listed by holder and leader, and a member that does not tell is named with its last count', () => {
+test('hints are listed by holder and leader; a member that cannot list them shows its last count', () => {
   const hints = [
     { leader: null, partitions: 3, hints: 40, bytes: 4096, oldestMs: 185_000 },
     { leader: 'n3', partitions: 1, hints: 1, bytes: 90, oldestMs: 4 },
@@ -31,6 +31,6 @@ test('hints are listed by holder and leader, and a member that does not tell is 
   ]);
 });
 
-test('a ring without hints says so', () => {
+test('torc hints prints a notice if no member holds a hint', () => {
   assert.equal(hintsText(hintListOf(viewOf({ n1: { ring: { hints: [] } } }))), 'No member holds a hint.\n');
 });

@@ -61,8 +61,8 @@ function viewOf(ring: Ring, answers: readonly (readonly [string, Status | AskErr
   return { ring, places: {}, answers: all };
 }
 
-describe('the circle', () => {
-  test('has the first replicas clockwise from the top, and what is said within', () => {
+describe('the drawing of the ring', () => {
+  test("shows each partition's first replica clockwise from the top, with the caption in the centre", () => {
     const ring = ringOf();
     const lines = ringPicture(ring, ring.classes[0]?.seats ?? [], ['default']);
     assert.equal(lines.length, 19);
@@ -74,7 +74,7 @@ describe('the circle', () => {
     assert.match(right?.replaceAll(/[^AB]/g, '') ?? '', /^A+$/);
   });
 
-  test('shows with small letters who is down, and which replicas are rebuilding', () => {
+  test('uses lower case for nodes that are down and for replicas that are rebuilding', () => {
     const seats = [[-1], [2], [3], [1]];
     const ring = ringOf();
     const members = ring.members.map((member) => ({ ...member, isUp: member.node !== 'n2' }));
@@ -87,7 +87,7 @@ describe('the circle', () => {
   });
 });
 
-test('balance is what is held beside what the weight asks for', () => {
+test("a member's balance is its replica count divided by its fair share by weight", () => {
   assert.deepEqual(
     [...balanceOf(ringOf())],
     [
@@ -118,7 +118,7 @@ function ledRing(node: string, actor: number, change: Partial<NonNullable<Ring['
 }
 
 describe('a ring with leaders', () => {
-  test('shows who leads, as all members together know it', () => {
+  test('torc ring shows the leaders, combined from the reports of all members', () => {
     const ring = withLeaders(
       viewOf(ledRing('n3', 3), [
         ['n1', statusOf(ledRing('n1', 1))],
@@ -132,7 +132,7 @@ describe('a ring with leaders', () => {
     assert.match(text, /\. A A A/);
   });
 
-  test('names partitions without a leader, and followers that are behind, but those that are down only once', () => {
+  test('torc status lists leaderless partitions and lagging followers, and a down node only once', () => {
     const ring = ledRing('n1', 1, { leaderless: 5, behind: { n2: 7, n3: 9 } });
     const members = ring.members.map((member) => ({ ...member, isUp: member.node !== 'n3' }));
     const problems = problemsOf(
@@ -148,13 +148,13 @@ describe('a ring with leaders', () => {
   });
 });
 
-describe('status', () => {
-  test('of a ring that is well says so', () => {
+describe('torc status', () => {
+  test('reports no problems for a healthy ring', () => {
     assert.deepEqual(problemsOf(viewOf(ringOf())), []);
     assert.match(statusText(viewOf(ringOf())), /n3 +up .*\n\nall is well\n$/);
   });
 
-  test('names each thing that is not well, and what to do', () => {
+  test('lists each problem of a degraded ring, with its remedy', () => {
     const ring = ringOf();
     const members = ring.members.map((member) => {
       if (member.node === 'n1') return { ...member, fillingSeats: 4 };
@@ -178,7 +178,7 @@ describe('status', () => {
   });
 });
 
-test('a replica that is known to differ is not well, and has not converged', () => {
+test('a replica that is known to differ is reported as a problem, and as not converged', () => {
   const leaders = { leads: 64, follows: 0, leaderless: 0, behind: {}, terms: 1, hints: 0, sloppyCommands: 0 };
   const differs = statusOf(ringOf({ leaders: { ...leaders, differing: { n3: 2 } } }));
   const view = viewOf(ringOf({ leaders }), [['n1', differs]]);
@@ -186,7 +186,7 @@ test('a replica that is known to differ is not well, and has not converged', () 
   assert.equal(countOf(pendingOf(view)), 2);
 });
 
-test('clocks that differ by a second or more are not well, and so is one that was set back', () => {
+test('clock skew of a second or more is reported as a problem, and so is a clock that was set back', () => {
   const ring = ringOf();
   const clockless = statusOf(ring);
   const clocked = (aheadMs: number, clockAheadMs: number = 0): AskedStatus => ({

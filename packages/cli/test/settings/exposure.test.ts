@@ -40,7 +40,7 @@ function problemsOf(flags: Flags): string {
   }
 }
 
-test('clients beyond loopback need a password or a certificate, on every port', () => {
+test('listening beyond loopback requires a client password or certificate on every port', () => {
   for (const flags of [
     OPEN,
     { bind: '127.0.0.1, ::' },
@@ -69,7 +69,7 @@ test('clients beyond loopback need a password or a certificate, on every port', 
   }
 });
 
-test('peers beyond loopback need a secret or certificates', () => {
+test('a peer port beyond loopback requires a shared secret or certificates', () => {
   for (const ring of [LISTED, JOINS].map((flags) => ({ ...flags, ...PASSWORD }))) {
     for (const more of [{}, { ...SECRET, 'peer-auth': 'optional' }, { ...CERTIFICATE, 'tls-port': '7379' }]) {
       assert.match(
@@ -82,7 +82,7 @@ test('peers beyond loopback need a secret or certificates', () => {
   }
 });
 
-test('settings that do not fit together say what is missing', () => {
+test('inconsistent TLS, peer and bind settings are rejected with the reason', () => {
   for (const [flags, why] of [
     [{ 'tls-port': '1' }, /needs --tls-cert-file/],
     [CERTIFICATE, /is set but not used/],
@@ -97,7 +97,7 @@ test('settings that do not fit together say what is missing', () => {
   }
 });
 
-test('an unprotected start ends with 2', async () => {
+test('--config-check exits with 2 for a non-loopback address without authentication', async () => {
   const place = new Place();
   const { code, err } = await place.sh('torc start --bind 192.0.2.1 --config-check');
   await place.remove();

@@ -8,7 +8,7 @@ import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
 
 const ENDPOINT = '127.0.0.1:7379';
 
-test('one founds, the others join, and what is left out is left to the defaults', () => {
+test('--bootstrap with --expect creates a ring, --join joins one, and unset fields are omitted', () => {
   assert.deepEqual(formingOf({ mayFound: true, expect: 3, node: 'n1' }), { how: { expect: 3 }, own: { node: 'n1' } });
   assert.deepEqual(formingOf({ join: ENDPOINT }), { how: { join: ENDPOINT }, own: {} });
   const own = { dc: 'd', rack: 'r', hostLabel: 'h', weight: 2 };
@@ -16,14 +16,14 @@ test('one founds, the others join, and what is left out is left to the defaults'
   assert.equal(formingOf({ mayFound: true, node: 'n1', members: [] }), undefined);
 });
 
-test('with --join-unlisted a listed node founds, and any other joins through all founders', () => {
+test('with --join-unlisted, a node that is not in --peers joins through the listed nodes', () => {
   const shared = { mayFound: true, joinsUnlisted: true, members: parsePeerList('n1=db1:17379,n2=db2:17379') };
   assert.equal(formingOf({ ...shared, node: 'n2' }), undefined);
   const how = { join: 'db1:7379', others: ['db2:7379'] };
   assert.deepEqual(formingOf({ ...shared, node: 'n3' }), { how, own: { node: 'n3' } });
 });
 
-test('settings that contradict each other say which go together', () => {
+test('conflicting settings for creating or joining a ring are rejected with the reason', () => {
   for (const [settings, why] of [
     [{ expect: 3 }, /requires --bootstrap/],
     [{ joinsUnlisted: true, node: 'n1' }, /requires --peers and --node/],

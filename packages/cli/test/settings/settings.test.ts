@@ -85,7 +85,7 @@ function other(name: string, usual: string | undefined): string {
   return value === '2mb' ? '512kb' : value;
 }
 
-test('the defaults are those of the engine', () => {
+test('the default settings equal the default options of the storage engine', () => {
   const { engine } = settled({}).options;
   assert.deepEqual({ ...DEFAULT_ENGINE_OPTIONS, ...engine }, DEFAULT_ENGINE_OPTIONS);
 });
@@ -94,7 +94,7 @@ describe('every setting', () => {
   // A password is rejected as a flag, and its file must exist. The credentials test covers both settings.
   const plain = ALL_SETTINGS.filter(({ name }) => !name.startsWith('requirepass'));
   for (const { name, usual, native } of plain) {
-    test(`${name}: flag before environment before file before default`, () => {
+    test(`${name}: a flag overrides the environment, which overrides the file and the default`, () => {
       const value = other(name, typeof usual === 'object' ? usual.says : usual);
       const given: Places = { file: `${name} = ${native === 'switch' ? value : JSON.stringify(value)}` };
       const source = (places: Places): string =>
@@ -116,12 +116,12 @@ describe('every setting', () => {
   }
 });
 
-test('an empty variable is one that is not set; a switch can be turned off again', () => {
+test('an empty variable counts as unset, and a flag can turn off a boolean set in the file', () => {
   assert.equal(settled({ environment: { TORC_PORT: '' } }).options.port, 7379);
   assert.equal(settled({ file: 'salvage = true', flags: { salvage: 'false' } }).options.salvage, false);
 });
 
-test('a value is the same however it was typed or handed over', () => {
+test('quotes, spaces, case and carriage returns around a value are ignored', () => {
   const typed = {
     TORC_LOG_LEVEL: 'WARN',
     TORC_MEMORY: '"2 GB"\r',
@@ -157,7 +157,7 @@ test('a data directory that has quotes in its name is still found', () => {
   }
 });
 
-test('what Kubernetes says of services named torc and torc-metrics is no setting', () => {
+test('the variables that Kubernetes sets for services named torc and torc-metrics are ignored', () => {
   const port = 'tcp://10.96.0.12:7379';
   const links = { TORC_PORT: port, TORC_PORT_7379_TCP: port, TORC_METRICS_PORT: 'tcp://10.96.0.13:9464' };
   const environment: Record<string, string | undefined> = { ...links, TORC_SERVICE_PORT: '7379', TORC_MEMORY: '2gb' };
@@ -165,7 +165,7 @@ test('what Kubernetes says of services named torc and torc-metrics is no setting
   assert.deepEqual(environment, { TORC_SERVICE_PORT: '7379', TORC_MEMORY: '2gb' });
 });
 
-test('a memtable that nobody sized has an eighth of a small budget', () => {
+test('the memtable defaults to an eighth of a small memory budget, and may not exceed a third', () => {
   assert.equal(settled({ flags: { memory: '80mb' } }).options.engine?.memtableBytes, 10 * MIB);
   assert.equal(settled({ flags: { memory: '8gb' } }).options.engine?.memtableBytes, 64 * MIB);
   assert.match(
@@ -174,8 +174,8 @@ test('a memtable that nobody sized has an eighth of a small budget', () => {
   );
 });
 
-describe('a file', () => {
-  test('may write numbers, switches and lists as TOML has them', () => {
+describe('a configuration file', () => {
+  test('accepts TOML numbers, booleans and arrays', () => {
     const file = `
 # a comment
 port = 17001 # another
@@ -234,20 +234,20 @@ peers = [
     ['data = 5', /line 1: data must be a string, in quotes$/],
     ['port = 99999', /^torc\.toml, line 1: invalid value "99999" for port: expected an integer from 0 to 65535\.$/],
   ] as const) {
-    test(`${JSON.stringify(file)} is refused with its line`, () => {
+    test(`${JSON.stringify(file)} is rejected with a message that locates or corrects it`, () => {
       const [first = '', ...others] = problemsOf(() => settled({ file }));
       assert.match(first, problem);
       assert.deepEqual(others, []);
     });
   }
 
-  test('tells all mistakes at once', () => {
+  test('reports all invalid settings at once', () => {
     assert.equal(problemsOf(() => settled({ file: 'nix = 1\nport = true\nnode = 7' })).length, 3);
     assert.equal(problemsOf(() => settled({ file: 'port = 99999', environment: { TORC_MEMORY: '1.5' } })).length, 2);
   });
 });
 
-test('what is printed can be given back, and starts the same', () => {
+test('the output of --print-config, used as a --config file, gives the same options', () => {
   for (const places of [
     {},
     { flags: { memory: '3gb', data: '/a "b"\\c', salvage: 'true' } },
@@ -267,7 +267,7 @@ test('what is printed can be given back, and starts the same', () => {
   }
 });
 
-test('a member has the ports of its list; another one that was asked for is a mistake', () => {
+test('a member takes its port from --peers, and rejects a conflicting flag or file entry', () => {
   const ring = { node: 'n1', peers: PEERS };
   const { settled: found, start } = plan({ flags: ring, environment: { TORC_PORT: '5' } });
   assert.ok(start.options.peering !== undefined);
@@ -285,7 +285,7 @@ test('a member has the ports of its list; another one that was asked for is a mi
   assert.match(problemsOf(() => plan({ flags: { bind: '0.0.0.0' } })).join(), /clients need no password/);
 });
 
-test('off, in any case, is no latency budget and an endless wait for spares', () => {
+test('"off", in upper or lower case, disables --latency-budget and --spare-after', () => {
   const { options } = settled({ flags: { 'latency-budget': 'OFF', 'spare-after': 'Off' } });
   assert.deepEqual([options.latencyBudgetMs, options.spareAfterMs], [0, Number.POSITIVE_INFINITY]);
 });

@@ -16,7 +16,7 @@ function systemError(code: string): Error {
   return Object.assign(new Error(`${code}: as the system says it`), { code, errno: -1, syscall: 'open' });
 }
 
-test('every error of the system has its cure', (context) => {
+test('each common file system error at startup is reported with a remedy', (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'torc-problem-'));
   context.after(() => rmSync(folder, { recursive: true }));
   const problem = (code: string): string => startProblem(asDiskError(systemError(code), 'LOCK'), folder, 7379);
@@ -42,7 +42,7 @@ test('every error of the system has its cure', (context) => {
 
 const skip = process.getuid?.() !== 0 && 'only root can give a file to another user';
 
-test('files of another user in a directory of the right one', { skip }, (context) => {
+test('a permission error suggests chown if files in the directory belong to another user', { skip }, (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'torc-problem-'));
   context.after(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'manifest-0000000001'), '');
@@ -51,7 +51,7 @@ test('files of another user in a directory of the right one', { skip }, (context
   assert.match(problem, /; files in it belong to user 65534, but this process runs as user 0: .* or run chown -R 0 /);
 });
 
-test('--data that is a link to what is not mounted, or where nothing can be made', async () => {
+test('torc start explains a --data that is a dangling link or cannot be created', async () => {
   symlinkSync('not-mounted', join(place.folder, 'link'));
   const { code, err } = await place.sh('torc start --port 0 --data link');
   assert.equal(code, 1);
@@ -65,7 +65,7 @@ test('--data that is a link to what is not mounted, or where nothing can be made
   assert.match(below.err, /^torc: [^\n]*; it cannot be created at that path: choose another --data\n$/);
 });
 
-test('what nobody has foreseen is one line, too', () => {
+test('an unexpected startup error is also reported on one line', () => {
   for (const error of [new TypeError('two\n  lines'), systemError('EWHAT'), systemError('EMFILE'), 'no error at all']) {
     assert.doesNotMatch(startProblem(error, 'd', 1), /\n/);
   }
@@ -75,7 +75,7 @@ test('what nobody has foreseen is one line, too', () => {
   );
 });
 
-test('--data that is a file, or below one', async () => {
+test('torc start exits with 1 if --data is a file or a path below a file', async () => {
   const file = join(place.folder, 'file');
   writeFileSync(file, 'text');
   for (const data of ['file', 'file/below']) {
@@ -85,7 +85,7 @@ test('--data that is a file, or below one', async () => {
   }
 });
 
-test('a port that is taken: the directory is not touched', async () => {
+test('torc start does not create the data directory if its port is taken', async () => {
   const port = await place.node();
   const { code, err } = await place.sh(`torc start --port ${port} --data fresh`);
   assert.deepEqual(

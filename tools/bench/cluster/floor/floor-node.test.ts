@@ -75,7 +75,7 @@ class Floor {
   }
 }
 
-test('a SET is answered only after two nodes have synced it, and reaches three', async () => {
+test('the baseline answers a SET only after two nodes have synced it, and stores it on three', async () => {
   let heldBack = 0;
   for (let key = 0; key < 8; key += 1) {
     const floor = new Floor();

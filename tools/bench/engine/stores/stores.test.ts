@@ -14,7 +14,7 @@ const numbers = Uint32Array.from({ length: keys }, (_, number) => number);
 
 describe('stores of the engine bench', () => {
   for (const name of storeNames) {
-    test(`${name}: what any way put is there for every way to read, also after opening again`, async () => {
+    test(`${name}: after reopening, every read method finds the keys of every write method`, async () => {
       const options = { folder: join(folder, name), budgetBytes: 1024 * 1024, valueBytes: 100 };
       const store = await openStore(name, options);
       let put = 0;
@@ -39,7 +39,7 @@ describe('stores of the engine bench', () => {
       await again.close();
     });
 
-    test(`${name}: a value of another length is noticed`, async () => {
+    test(`${name}: reading a value of the wrong length fails`, async () => {
       const base = { folder: join(folder, `${name}-length`), budgetBytes: 1024 * 1024 };
       const store = await openStore(name, { ...base, valueBytes: 100 });
       await store.fills[0]?.putBatch(numbers, 0, 10);

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ImportError, safeText } from '../import-error.ts';
 
-/** A failure that a retry may cure. */
+/** A transient failure of the target. */
 export interface Setback {
   readonly text: string;
   /** Whether the commands may have run, or may still run. */
@@ -41,13 +41,13 @@ export function setbackOf(errors: readonly ErrorReply[]): Setback | undefined {
   return error === undefined ? undefined : { text: error.text, isUncertain: uncertain !== undefined };
 }
 
-/** The pauses between the attempts to get past one setback. */
+/** The pauses between the attempts to get past one transient failure. */
 export class Backoff {
   readonly #beganMs = performance.now();
   #pauseMs = FIRST_PAUSE_MS;
   #note: ((line: string) => void) | undefined;
 
-  /** `note` is called once, if the setback lasts. */
+  /** `note` is called once, if the failure lasts. */
   constructor(note: (line: string) => void) {
     this.#note = note;
   }

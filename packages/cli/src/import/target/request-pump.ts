@@ -3,7 +3,7 @@
  * on keys of one slot.
  *
  * 1. The requests of a slot run in order: they share a connection, and routes change only while nothing is in flight.
- * 2. After a setback, the failed request is sent again, followed by all later requests of its slot, even those that
+ * 2. After a retryable failure, the request is sent again, followed by all later requests of its slot, even those that
  *    succeeded. Repeating any suffix of a slot's requests must therefore give the same result as sending them once.
  * 3. A retry waits until the failed attempt can no longer start (see `Backoff`).
  */
@@ -18,7 +18,7 @@ import { lossOf, type Target } from './target.ts';
 export interface RequestHandler<Subject> {
   /** Receives the reply to the request's last command, and the errors of all its commands. */
   settle(subject: Subject, reply: Reply, errors: readonly ErrorReply[], isRetry: boolean): void;
-  /** If this exists, a request is not retried after a setback, but passed here. */
+  /** If this exists, a request is not retried after a retryable failure, but passed here. */
   abandon?(subject: Subject): void;
 }
 

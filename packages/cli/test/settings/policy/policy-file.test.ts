@@ -17,13 +17,13 @@ function read(content: string | Buffer, advises = false): AutoscaleSettings {
   return readPolicyFile(join(folder, 'policy.toml'), advises);
 }
 
-test('an empty file is the default policy, and so is the one that the manual shows', () => {
+test("an empty file and the manual's example both give the default policy", () => {
   const page = readFileSync(new URL('../../../../../docs/operating/autoscaling.md', import.meta.url), 'utf8');
   assert.deepEqual(read(''), { policy: DEFAULT_POLICY, provider: undefined, joinTimeoutMs: 600_000 });
   assert.deepEqual(read(/```toml\n(.*?)```/s.exec(page)?.[1] ?? 'none'), read(''));
 });
 
-test('encodings, line ends, spaces and the case of values make no difference', () => {
+test('encoding, line endings, spaces and the case of values do not change the parsed policy', () => {
   const clean =
     '[grow]\np99 = "20ms"\ndisk = "off"\n[provider]\nkind = "command"\nstart = "run.sh"\nstop = "./run.sh"\n';
   const wanted = read(clean);
@@ -34,7 +34,7 @@ test('encodings, line ends, spaces and the case of values make no difference', (
   for (const content of [windows, Buffer.from(windows, 'utf16le')]) assert.deepEqual(read(content), wanted);
 });
 
-test('every mistake is named with its remedy', () => {
+test('each kind of invalid policy setting is reported with its remedy', () => {
   const kubernetes = '[provider]\nkind = "kubernetes"\nnamespace = "shop"\nstatefulset = "torc"\n';
   const mistakes: readonly (readonly [string, RegExp])[] = [
     ['max_nodes = 5', /max_nodes: unknown setting; did you mean max-nodes\?/],
@@ -63,6 +63,6 @@ test('every mistake is named with its remedy', () => {
   assert.throws(() => readPolicyFile(join(folder, 'none.toml')), /there is no such file$/);
 });
 
-test("advice needs none of the provider's files", () => {
+test('a policy read for --advise ignores the [provider] table', () => {
   assert.equal(read('[provider]\nkind = "command"\nstart = "gone.sh"', true).provider, undefined);
 });
