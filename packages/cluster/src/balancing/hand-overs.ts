@@ -7,8 +7,8 @@
  * 3. Leadership returns to a partition's preferred leader once that replica has been caught up for a while. Only a few
  *    partitions are returned at a time.
  * 4. Two kinds of node take priority over the preferred leader: a node that receives nearly all client commands
- *    (`gathering.ts`), and the nodes in the data centre that most writes come from (`writing-dc.ts`). A node that an
- *    operator has taken out of service is the last choice.
+ *    (`leader-colocation.ts`), and the nodes in the data centre that most writes come from
+ *    (`write-origin-tracker.ts`). A node that an operator has taken out of service is the last choice.
  * 5. Before a hand-over, the successor must acknowledge a new replication message, because an idle leader cannot
  *    otherwise tell whether that follower is alive.
  */
@@ -77,7 +77,8 @@ export class HandOvers {
   }
 
   /**
-   * Sets the node that should lead wherever possible because it receives nearly all client commands (`gathering.ts`).
+   * Sets the node that should lead wherever possible because it receives nearly all client commands
+   * (`leader-colocation.ts`).
    */
   set favourite(node: number | undefined) {
     if (node !== this.#favourite) this.wake();

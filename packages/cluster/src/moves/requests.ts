@@ -1,7 +1,7 @@
 /**
  * Turns an operator's membership requests into topology edits. A request produces one new topology version, which
  * updates the member list, holds a new target placement, and records the membership change as in progress.
- * `next-steps.ts` then moves the replicas, and `change-ends.ts` completes the change.
+ * `next-steps.ts` then moves the replicas, and `change-completion.ts` completes the change.
  */
 import type { PlanGoal } from '../placement/plan.ts';
 import { edited } from '../topology/edits.ts';

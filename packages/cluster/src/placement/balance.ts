@@ -5,7 +5,7 @@
  * An *exchange* reassigns one replica of a partition to another node. The planner works in four steps:
  * 1. It makes the exchanges that need no data transfer.
  * 2. It moves replicas directly from overloaded to underloaded nodes.
- * 3. It uses chains of exchanges through intermediate nodes (`chain.ts`).
+ * 3. It uses chains of exchanges through intermediate nodes (`exchange-chain-search.ts`).
  * 4. It undoes the moves that turn out to be unnecessary.
  *
  * If a node is over its quota, there is always a chain that takes a replica from it. The valid replica sets of a

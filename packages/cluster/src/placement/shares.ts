@@ -1,6 +1,6 @@
 /**
  * Computes how many replicas each node should hold. The number is proportional to the node's weight, as far as the
- * limits of the failure domains (`domains.ts`) allow.
+ * limits of the failure domains (`failure-domains.ts`) allow.
  *
  * The method is water filling. A node's share is `weight * level`, where `level` is the same for all nodes that are not
  * constrained by a limit. If a domain's share would exceed its maximum, it gets the maximum, and the remainder is

@@ -41,7 +41,7 @@ export interface StreamMark {
  *
  * - `whole`: has every entry up to its log position.
  * - `old`: written by a release without leaders, or restored from a backup. It may have records that the leader lacks
- *   (`old-copies.ts`).
+ *   (`restored-replica-merger.ts`).
  * - `behind`: is being overwritten by a leader. It has no log position; it votes, but cannot be elected.
  * - `empty`: new, or its disk was lost. It may have forgotten its votes and entries, so it does not vote.
  * - `damaged`: has lost records, but its log position is known. It votes using that position, but cannot be elected.

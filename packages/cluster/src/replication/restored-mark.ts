@@ -6,7 +6,7 @@
  * forgotten. Therefore:
  *
  * 1. A restored replica has no log position. Its state is `old`, and its records are merged with those of the other
- *    replicas where they differ (`old-copies.ts`).
+ *    replicas where they differ (`restored-replica-merger.ts`).
  * 2. Its Raft term is advanced by a large amount, so that no log position from before the restore is used again.
  */
 import { type CopyState, horizonOf, type PartitionMark } from './marks.ts';

@@ -2,18 +2,18 @@
  * Decides when the number of partitions doubles, and keeps commands routable meanwhile (`docs/internals/doubling.md`).
  *
  * After a split, the same partition number refers to a different range of keys. A command is therefore addressed to a
- * hash range instead of a partition. Such a range is called an *arc*, and its id encodes both its start and its size.
+ * hash range instead of a partition. The *range id* encodes both the start and the size of that range.
  *
- * An arc has the size that partitions will have after all pending splits. Its keys are therefore in a single partition,
+ * A range has the size that partitions will have after all pending splits. Its keys are therefore in one partition,
  * with a single leader, both before and after those splits. The partition of an unsharded database is never split, and
- * is a single arc.
+ * is a single range.
  */
 import { indexInClass, isUnsharded, PARTITION_NUMBERS } from './partition-number.ts';
 import { MAX_PARTITION_BITS } from './partitions.ts';
 
 export const PARTITIONS_PER_MEMBER = 16;
 
-/** The lowest id of a hash range (arc). It is above every partition number, so that the two are never confused. */
+/** The lowest range id. It is above every partition number, so that the two are never confused. */
 const FIRST_ARC = PARTITION_NUMBERS;
 
 interface Size {
@@ -35,7 +35,7 @@ export function partsOf(partition: number, doublings: number): number[] {
   return Array.from({ length: 1 << doublings }, (_, part) => first + part);
 }
 
-/** Returns the number of the arc (hash range) that a partition covers, in a ring of 2^`bits` partitions. */
+/** Returns the id of the hash range that a partition covers, in a ring of 2^`bits` partitions. */
 export function arcOf(partition: number, bits: number): number {
   return FIRST_ARC + partition + (isUnsharded(partition) ? 0 : 1 << bits);
 }
@@ -45,7 +45,7 @@ export function isArc(number: number): boolean {
 }
 
 /**
- * Returns the partition that contains an arc (hash range), in a ring of 2^`bits` partitions; `undefined` if the arc
+ * Returns the partition that contains a hash range, in a ring of 2^`bits` partitions; `undefined` if the range
  * spans several.
  */
 export function partitionOfArc(arc: number, bits: number): number | undefined {

@@ -1,5 +1,5 @@
 /**
- * A ring whose operator has not chosen a layout for database 0 shards it when the ring gets more members than copies.
+ * A ring whose operator has not chosen a layout for database 0 shards it once it has more members than replicas.
  * A label marks such a ring, so the rings of earlier releases keep their layouts.
  */
 import { labelOf, withLabel } from './labels.ts';

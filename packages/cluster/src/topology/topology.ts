@@ -11,7 +11,7 @@
  *    their order or their voting status change, and whenever a replica's disk is lost. It never decreases, even when
  *    partitions split.
  *
- * `faults.ts` validates a topology.
+ * `validation.ts` validates a topology.
  */
 import { partitionOf } from '@torc/base/position';
 import type { ConflictRule } from '@torc/base/record/fate';

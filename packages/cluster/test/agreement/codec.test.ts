@@ -29,18 +29,18 @@ function assertEveryCutRefused(bytes: Uint8Array, decode: (bytes: Uint8Array) =>
   assert.throws(() => decode(Uint8Array.of(...bytes, 0)), CodecError);
 }
 
-test('the fixtures are read, and are what the code writes', () => {
+test('the vote and topology fixtures decode to the examples, which encode to the same bytes', () => {
   assert.deepEqual(decodeVote(fixture('vote-1')), VOTE);
   assert.deepEqual(encodeVote(VOTE), fixture('vote-1'));
   assert.deepEqual(decodeTopology(fixture('topology-2')), example);
   assert.deepEqual(encodeTopology(example), fixture('topology-2'));
 });
 
-test('an agreed document has a version that a fixed authority of an earlier release refuses', () => {
+test('a topology decided by voters is encoded as version 2, which older releases reject', () => {
   assert.equal(encodeTopology(example)[8], 2);
 });
 
-test('a vote with a flipped bit, or of another length, is refused', () => {
+test('an encoded vote with a flipped bit, missing bytes or an extra byte is rejected', () => {
   const bytes = encodeVote(VOTE);
   assertEveryCutRefused(bytes, decodeVote);
   for (let bit = 0; bit < bytes.length * 8; bit += 1) {
@@ -49,14 +49,14 @@ test('a vote with a flipped bit, or of another length, is refused', () => {
   }
 });
 
-test('the example in docs/internals/formats/vote.md is what the code writes', () => {
+test("the example in docs/internals/formats/vote.md matches the encoder's output", () => {
   const page = readFileSync(new URL('../../../../docs/internals/formats/vote.md', import.meta.url), 'utf8');
   const rows = [...page.matchAll(/^[\da-f]{4} {2}((?:[\da-f]{2} )*[\da-f]{2})/gm)];
   const bytes = rows.flatMap(([, row = '']) => row.split(' ').map((pair) => Number.parseInt(pair, 16)));
   assert.deepEqual(Uint8Array.from(bytes), encodeVote({ promised: term, accepted: undefined }));
 });
 
-test('requests and replies come back as they were, and at no other length', () => {
+test('requests and replies survive a round trip, and are rejected if truncated or extended', () => {
   const requests: AgreementRequest[] = [
     { type: 'ask', base: example },
     { type: 'claim', base: example, term },
@@ -77,7 +77,7 @@ test('requests and replies come back as they were, and at no other length', () =
   }
 });
 
-test('a term or a proposal that does not belong to its base is refused', () => {
+test('a request is rejected if its term or proposed topology does not follow its base topology', () => {
   assert.throws(
     () => decodeRequest(encodeRequest({ type: 'claim', base: successor, term })),
     /does not match the epoch/,

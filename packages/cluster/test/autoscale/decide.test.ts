@@ -131,13 +131,13 @@ function assertGolden(name: string, steps: readonly Step[]): void {
   assert.equal(lines.join(''), readFileSync(file, 'utf8'));
 }
 
-for (const [name, curve] of Object.entries(CURVES)) test(name, () => assertGolden(name, played(curve)));
+for (const [name, curve] of Object.entries(CURVES)) test(`the decisions for the load curve "${name}" match the golden file`, () => assertGolden(name, played(curve)));
 
 for (const file of readdirSync(FOLDER).filter((name) => name.endsWith('.jsonl'))) {
-  test(file, () => assertGolden(file.replace('.jsonl', ''), replayed(readFileSync(new URL(file, FOLDER), 'utf8'))));
+  test(`the decisions for the recorded load in ${file} match the golden file`, () => assertGolden(file.replace('.jsonl', ''), replayed(readFileSync(new URL(file, FOLDER), 'utf8'))));
 }
 
-test('a steady load with noise never makes the ring turn round, whatever the thresholds', () => {
+test('a noisy but steady load never causes both growth and shrinking, even with close thresholds', () => {
   const shrink = { ...DEFAULT_POLICY.shrink, thresholds: { eventLoop: 0.58 } };
   for (let load = 0.5; load < 6; load += 0.25) {
     for (const nodes of [3, 9]) {

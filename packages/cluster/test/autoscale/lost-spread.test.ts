@@ -28,7 +28,7 @@ function ringOf(racks: string): Topology {
   return ring;
 }
 
-test('the last member of a rack stays, unless copies share racks anyway', () => {
+test("removing a rack's last member is a spread violation, unless replicas already share racks", () => {
   assert.equal(lostSpread(ringOf('aabc'), 'n3'), 'class main: 3 replicas of a partition are in only 2 racks');
   for (const racks of ['abcc', 'aaaa', 'aabb']) assert.equal(lostSpread(ringOf(racks), 'n3'), undefined, racks);
 });

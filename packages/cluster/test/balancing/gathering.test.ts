@@ -25,14 +25,14 @@ function favouriteAfter(...phases: readonly (readonly [seconds: number, load: Se
   return gathering.favourite;
 }
 
-test('a peer that sends nearly all commands for three seconds is to lead', () => {
+test('leaders move to a peer that forwards nearly all commands for three seconds', () => {
   assert.equal(favouriteAfter([3, [50, 0, 2000, 50]]), 2);
   assert.equal(favouriteAfter([2, [0, 0, 2000]], [2, [0, 0, 0, 2000]]), undefined, 'bursts');
   assert.equal(favouriteAfter([9, [0, 0, 190]]), undefined, 'little load');
   assert.equal(favouriteAfter([9, [9000, 6000, 3000, 3000]]), undefined, 'clients at all nodes');
 });
 
-test('a node keeps what it leads while its clients stay, and only if it had to forward for them', () => {
+test('leaders stay on a node that had to forward commands until its clients idle or others appear', () => {
   const gathered = [3, [3000, 2000]] as const;
   assert.equal(favouriteAfter(gathered, [60, [200, 0]], [9, [0, 0, 5]]), 1);
   assert.equal(favouriteAfter(gathered, [10, [0, 0]]), undefined, 'they have gone');

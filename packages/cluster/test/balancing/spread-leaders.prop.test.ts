@@ -27,7 +27,7 @@ function heated(heats: readonly number[], nodes: readonly number[] = THREE): Hea
 
 const ALL_AT_ONE = [3000, 0, 0, 3000, 0, 0, 3000];
 
-test('three hot partitions of one node get a node each, and return when the heat is even or gone', () => {
+test('three hot partitions on one node get different leaders until the load is even or low', () => {
   const steering = spreadLeaders(THREE, heated(ALL_AT_ONE), NO_STEERING);
   assert.deepEqual([...loadsOf(THREE, heated(ALL_AT_ONE), steering).values()], [3000, 3000, 3000]);
   assert.equal(spreadLeaders(THREE, heated([3000, 4500, 4500, 3000, 4500, 4500, 3000]), steering).size, 0);
@@ -35,25 +35,25 @@ test('three hot partitions of one node get a node each, and return when the heat
   assert.equal(spreadLeaders([], [], steering).size, 0);
 });
 
-test('little load begins no move, and ends none at once', () => {
+test('a moderate load starts no leader moves, but keeps the existing ones', () => {
   const warm = heated(ALL_AT_ONE.map((heat) => heat / 12));
   assert.equal(spreadLeaders(THREE, warm, NO_STEERING).size, 0);
   const steering = spreadLeaders(THREE, heated(ALL_AT_ONE), NO_STEERING);
   assert.deepEqual(spreadLeaders(THREE, warm, steering), steering);
 });
 
-test('a partition that is too hot for any node stays, and its neighbours leave', () => {
+test('a partition too hot for any node keeps its leader, whose other partitions move away', () => {
   const steering = spreadLeaders(THREE, heated([20_000, 1000, 1000, 1000, 1000, 1000, 1000]), NO_STEERING);
   assert.deepEqual(new Set(steering.keys()), new Set([3, 6]));
 });
 
-test('a node that may not lead any more loses what was steered to it', () => {
+test('leader overrides that name a node are dropped once it is no longer a candidate', () => {
   const steering = spreadLeaders(THREE, heated(ALL_AT_ONE), NO_STEERING);
   const without = heated(ALL_AT_ONE).map((one) => ({ ...one, candidates: one.candidates.filter((node) => node < 3) }));
   assert.deepEqual([...spreadLeaders([1, 2], without, steering).values()], [2]);
 });
 
-test('noise on an even load moves nothing', () => {
+test('random noise on an even load moves no leaders', () => {
   const random = randomFrom(1);
   for (let round = 0; round < 100; round += 1) {
     const heats = Array.from({ length: 256 }, () => 50 + 100 * random());
@@ -61,7 +61,7 @@ test('noise on an even load moves nothing', () => {
   }
 });
 
-test('under a steady load the busiest node never gets busier, and leaders come to rest', () => {
+test('under a steady load, the maximum node load never rises and the leaders stop moving', () => {
   const heats = fc.array(fc.oneof(fc.nat(300), fc.nat(20_000)), { minLength: 1, maxLength: 200, size: 'max' });
   const holds = (count: number, all: readonly number[]): void => {
     const nodes = Array.from({ length: count }, (_, at) => at + 1);

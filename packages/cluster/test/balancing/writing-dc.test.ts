@@ -18,7 +18,7 @@ function dcAfter(...phases: readonly (readonly [seconds: number, own: number, ot
   return writing.dc;
 }
 
-test('another data centre is to lead after five seconds in which it wrote nearly everything', () => {
+test('leaders move to a data centre that sends nearly all writes for five seconds', () => {
   assert.equal(dcAfter([5, 2, 50]), 'other');
   assert.equal(dcAfter([4, 0, 50], [1, 30, 50], [4, 0, 50]), undefined, 'bursts');
   assert.equal(dcAfter([60, 0, 19]), undefined, 'few writes');
@@ -26,7 +26,7 @@ test('another data centre is to lead after five seconds in which it wrote nearly
   assert.equal(dcAfter([5, 0, 50], [1, 0, 0]), undefined, 'it has stopped');
 });
 
-test('the own data centre keeps what it leads through a pause, until others write too', () => {
+test('leaders stay in the local data centre until it is idle for a minute or another also writes', () => {
   assert.equal(dcAfter([1, 4, 1], [59, 0, 0]), 'own');
   assert.equal(dcAfter([1, 4, 1], [60, 0, 0]), undefined);
   assert.equal(dcAfter([9, 50, 0], [1, 50, 30]), undefined);

@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import { BusyNodes, busyMsFor, MAX_BUSY_MS, MIN_BUSY_BYTES } from '../../src/failure/busy-nodes.ts';
 import { SILENT_MS, SilenceDetector } from '../../src/failure/detector.ts';
 
-test('the announced time grows with the size of the work, up to a maximum', () => {
+test('the announced busy time grows with the size of the work, up to a maximum', () => {
   const sizes = [MIN_BUSY_BYTES - 1, MIN_BUSY_BYTES, 2 * 1024 * 1024, Number.POSITIVE_INFINITY];
   assert.deepEqual(sizes.map(busyMsFor), [0, 512, 2048, MAX_BUSY_MS]);
 });
 
-test('a notice is believed for at most the maximum, whatever it asks for', () => {
+test('a busy notice expires after MAX_BUSY_MS, even if it asks for longer', () => {
   const busy = new BusyNodes();
   busy.note(2, 1, 0xffffffff, 1000);
   assert.equal(busy.isBusy(2, 1000 + MAX_BUSY_MS - 1), true);
@@ -17,7 +17,7 @@ test('a notice is believed for at most the maximum, whatever it asks for', () =>
   assert.equal(busy.isBusy(3, 1000), false);
 });
 
-test('a copy of a notice that arrives after the withdrawal is ignored', () => {
+test('a duplicate busy notice that arrives after its withdrawal is ignored', () => {
   const busy = new BusyNodes();
   busy.note(2, 1, 3000, 1000);
   busy.note(2, 2, 0, 1200);
@@ -25,7 +25,7 @@ test('a copy of a notice that arrives after the withdrawal is ignored', () => {
   assert.equal(busy.untilMs(2), 1200);
 });
 
-test('the notices of a restarted node are accepted from number 1', () => {
+test("a restarted node's busy notices are accepted although their sequence numbers restart at 1", () => {
   const busy = new BusyNodes();
   busy.note(2, 7, 3000, 1000);
   busy.forget(2);

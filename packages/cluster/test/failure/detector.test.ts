@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ANSWER_MS, SILENT_MS, SilenceDetector, SURE_MS } from '../../src/failure/detector.ts';
 
-test('a node that was never heard of is up until it has been silent for a second', () => {
+test('a peer that has never sent a message counts as up for the first second', () => {
   const detector = new SilenceDetector();
   assert.equal(detector.isDown(2, 5000), false);
   assert.equal(detector.isDown(2, 5000 + SILENT_MS - 1), false);
@@ -11,7 +11,7 @@ test('a node that was never heard of is up until it has been silent for a second
   assert.equal(detector.isDown(3, 9000), false, 'each by itself');
 });
 
-test('whatever comes from a node makes it up again, for a second', () => {
+test('any message from a down peer marks it up until it is silent for another second', () => {
   const detector = new SilenceDetector();
   assert.equal(detector.isDown(2, 0), false);
   assert.equal(detector.isDown(2, 2000), true);
@@ -21,7 +21,7 @@ test('whatever comes from a node makes it up again, for a second', () => {
   assert.equal(detector.isDown(2, 2500 + SILENT_MS), true);
 });
 
-test('a refused connection makes it down at once, until it is heard', () => {
+test('a refused connection marks a peer down at once, until its next message', () => {
   const detector = new SilenceDetector();
   detector.heard(2, 100);
   detector.refused(2, 110);
@@ -30,7 +30,7 @@ test('a refused connection makes it down at once, until it is heard', () => {
   assert.equal(detector.isDown(2, 120), false);
 });
 
-test('time in which this node itself did not run is no silence of others', () => {
+test('a pause of the local process does not count as silence of its peers', () => {
   const detector = new SilenceDetector();
   detector.runs(1000);
   detector.heard(2, 1000);
@@ -46,7 +46,7 @@ test('time in which this node itself did not run is no silence of others', () =>
   assert.equal(detector.isDown(2, 11_000 + SILENT_MS - SURE_MS), true, 'and has not been heard of since');
 });
 
-test('a peer that was asked nothing may be silent for ever, and then has time to answer', () => {
+test('an idle peer stays up until a request to it has timed out', () => {
   const detector = new SilenceDetector();
   detector.heard(2, 0);
   assert.equal(detector.isDown(2, 60_000), false);

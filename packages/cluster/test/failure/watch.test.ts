@@ -23,11 +23,11 @@ function steps(
 
 const PUNCTUAL = Array.from({ length: 40 }, () => 250);
 
-test('a punctual member is probed after a second, accused half a second later, and convicted after four', () => {
+test('when regular heartbeats stop, a member is probed at 1 s, suspected at 1.5 s and down at 4 s', () => {
   assert.deepEqual(steps(PUNCTUAL, 1, true), { calm: 0, probe: 1000, accuse: 1500, convict: 4000 });
 });
 
-test('a lone accuser waits four times as long for a denial', () => {
+test('a suspicion that no second node confirms allows four times as long for a refutation', () => {
   assert.equal(steps(PUNCTUAL, 1, false).convict, 11_500);
 });
 
@@ -36,11 +36,11 @@ test('a member whose heartbeats come irregularly is suspected later', () => {
   assert.equal(steps(irregular, 1, true).probe, 2250);
 });
 
-test('a node that ran late stretches every step', () => {
+test('a timeout multiplier above 1 delays every stage of failure detection', () => {
   assert.deepEqual(steps(PUNCTUAL, 2, true), { calm: 0, probe: 1750, accuse: 2750, convict: 7750 });
 });
 
-test('a pause of the node counts as two rounds, and its stretch wears off', () => {
+test('a local pause counts as two gossip rounds, and raises the timeout multiplier temporarily', () => {
   const health = new LocalHealth(0, 250);
   health.tick(250);
   assert.deepEqual([health.awakeMs(250), health.stretch], [250, 1]);

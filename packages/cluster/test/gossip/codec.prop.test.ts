@@ -30,7 +30,7 @@ const entry = fc.record({ actor: number, incarnation: number, counter: number, .
 const entries = fc.array(entry, { minLength: 1, maxLength: 16 });
 const message = fc.record({ type: fc.constantFrom(...GOSSIP_TYPES), third: number, entries }, plain);
 
-test('the documented bytes are what the code writes and reads', () => {
+test('the example bytes in the docs match the encoder and the decoder', () => {
   const pairs = [...PAGE.matchAll(/^[\da-f]{4} {2}((?:[\da-f]{2} )*[\da-f]{2}) {2}/gm)].flatMap(([, hex = '']) =>
     hex.split(' '),
   );
@@ -39,14 +39,14 @@ test('the documented bytes are what the code writes and reads', () => {
   assert.deepEqual(decodeGossip(bytes), EXAMPLE);
 });
 
-test('every message comes back as it was sent', () => {
+test('every gossip message survives an encoding round trip', () => {
   fc.assert(
     fc.property(message, (sent) => assert.deepEqual(decodeGossip(encodeGossip(sent)), sent)),
     { seed: 1 },
   );
 });
 
-test('a message that is cut short is a CodecError, and a changed one that or a message that can be passed on', () => {
+test('a truncated message throws CodecError, and a corrupted one throws it or can be re-encoded', () => {
   const property = fc.property(message, fc.nat(), fc.nat(255), (sent, at, byte) => {
     const bytes = encodeGossip(sent);
     assert.throws(() => decodeGossip(bytes.subarray(0, at % bytes.length)), CodecError);
@@ -60,7 +60,7 @@ test('a message that is cut short is a CodecError, and a changed one that or a m
   fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
-test('facts that a later release adds are passed over', () => {
+test('the decoder skips status fields added by a later release', () => {
   const bytes = Uint8Array.of(...encodeGossip(EXAMPLE), 0xaa, 0xbb);
   const lengthAt = bytes.length - 2 - 8 - 1;
   assert.equal(bytes[lengthAt], 8);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { heaviest, HeavyHitters } from '../../src/heat/heavy-hitters.ts';
 
-test('it is bounded, overstates nothing, and understates by at most its share of the total', () => {
+test('the sketch has bounded size, never overestimates, and errs by at most total / (capacity + 1)', () => {
   const step = fc.tuple(fc.oneof(fc.nat(3), fc.nat(200)), fc.integer({ min: 1, max: 50 }));
   const holds = (capacity: number, stream: readonly (readonly [number, number])[]): void => {
     const sketch = new HeavyHitters(capacity);
@@ -25,7 +25,7 @@ test('it is bounded, overstates nothing, and understates by at most its share of
   fc.assert(fc.property(fc.integer({ min: 1, max: 20 }), streams, holds), { seed: 1, numRuns: 200 });
 });
 
-test('a key that becomes hot late is found among a hundred thousand that come once', () => {
+test('a key that becomes hot late is found among 100,000 keys that occur once', () => {
   const sketch = new HeavyHitters(64);
   for (let n = 0; n < 100_000; n += 1) sketch.add(n > 50_000 && n % 20 === 0 ? 'hot' : `cold ${n}`, 1);
   const [first, second] = heaviest(sketch, 2);

@@ -45,7 +45,7 @@ function descend(own: MerkleTree, other: MerkleTree): { leaves: number[]; questi
   return { leaves: descent.leaves, questions };
 }
 
-test('the arcs that a descent finds hold every key that differs, and each leaf of them holds one', () => {
+test('a tree comparison finds exactly the leaves and hash ranges that contain differing keys', () => {
   fc.assert(
     fc.property(entries, fc.constantFrom(0, 8, 14), fc.nat(), (all, bits, drawn) => {
       const index = drawn % 2 ** bits;
@@ -74,7 +74,7 @@ test('the arcs that a descent finds hold every key that differs, and each leaf o
   );
 });
 
-test('equal trees cost one question, and one key that differs costs four', () => {
+test('comparing equal trees takes one round trip, and four if one key differs', () => {
   const [own, other] = [new MerkleTree(8), new MerkleTree(8)];
   for (let n = 0; n < 20_000; n += 1) for (const tree of [own, other]) tree.add(0, n * 811, digest(`${n}`, 1));
   assert.deepEqual(descend(own, other), { leaves: [], questions: 1 });
@@ -82,21 +82,21 @@ test('equal trees cost one question, and one key that differs costs four', () =>
   assert.equal(descend(own, other).questions, 4);
 });
 
-test('two keys that swap their records differ, though they share a leaf', () => {
+test('swapping the records of two keys in the same leaf is detected', () => {
   const [own, other] = [new MerkleTree(0), new MerkleTree(0)];
   for (const one of [digest('a', 1), digest('b', 2)]) own.add(0, 5, one);
   for (const one of [digest('a', 2), digest('b', 1)]) other.add(0, 5, one);
   assert.equal(descend(own, other).leaves.length, 1);
 });
 
-test('a descent ends whatever the other replica answers', () => {
+test('a tree comparison terminates even if the other replica keeps sending the same nodes', () => {
   const descent = new Descent(new MerkleTree(0));
   const always = [ROOT, 8192, 8193].map((node) => ({ node, low: 1, high: 1 }));
   for (let n = 0; n < 3; n += 1) descent.answer(always);
   assert.deepEqual(descent.question, []);
 });
 
-test('keys that differ are named with the replica that lacks them, up to where a list is cut', () => {
+test('keyDifferences lists each differing key and the side that lacks it, up to a truncation', () => {
   const list = (text: string, isCut = false): KeyDigests => ({
     digests: text.split(' ').map((one) => ({ key: Uint8Array.of(one.charCodeAt(0)), ...digest('', Number(one[1])) })),
     isCut,

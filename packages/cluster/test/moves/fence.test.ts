@@ -38,7 +38,7 @@ function placementOf({ classes }: Topology): Placement {
   return classes[0]?.placements[0] as Placement;
 }
 
-test('for every size and every number of members that answer', () => {
+test('fencing reports possible data loss exactly when the unreachable replicas form a majority', () => {
   for (const lost of [1, 2, 3, 4]) {
     for (const left of [1, 2, 3, 4]) {
       for (let answering = 0; answering <= left; answering += 1) {
@@ -54,18 +54,18 @@ test('for every size and every number of members that answer', () => {
   }
 });
 
-test('a replica that is being rebuilt is no survivor', () => {
+test('a rebuilding replica does not count as a survivor of a fence', () => {
   const ring = changeReplicas(ringOf(2, 2), [{ ...AT, kind: 'rebuilding', actor: 4 }]);
   const { topology, atRisk } = dcChangeOf(ring, FENCE, new Set([3, 4]));
   assert.deepEqual([atRisk, placementOf(topology).replicas.length], [1, 1]);
 });
 
-test('half of the replicas are not enough during a move', () => {
+test('fencing during a replica move reports possible data loss if only half of the replicas survive', () => {
   const ring = changeReplicas(ringOf(2, 3), [{ ...AT, kind: 'drop', from: 5 }]);
   assert.equal(dcChangeOf(ring, FENCE, new Set([3, 4, 5])).atRisk, 1);
 });
 
-test('a survivor that fails before the election is given up by a second fence, at a risk', () => {
+test('a second fence drops a survivor that failed before the election, and reports possible loss', () => {
   const { topology } = dcChangeOf(ringOf(3, 3), FENCE, new Set([4, 5, 6]));
   assert.equal(dcChangeOf(topology, FENCE, new Set([4, 5, 6])).changed, 0);
   assert.equal(dcChangeOf(topology, FENCE, new Set([4, 5])).atRisk, 1);

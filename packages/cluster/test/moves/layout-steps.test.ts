@@ -34,7 +34,7 @@ function numbersOf({ classes }: Topology): number[] {
   return classes.flatMap(({ placements }) => placements.map(({ number }) => number));
 }
 
-test('with equal replicas, one switch ends the change and raises every placement number', () => {
+test('if both layouts have the same replicas, one switch completes and raises all placement numbers', () => {
   const before = requested(ringOf(3), 'unsharded');
   assert.deepEqual(nextLayoutStep(before), { kind: 'switch', ...TO_UNSHARDED });
   const after = withSwitch(withAttempt(before, TO_UNSHARDED));
@@ -43,17 +43,17 @@ test('with equal replicas, one switch ends the change and raises every placement
   assert.deepEqual([isAboutToShard(after, 0), isAboutToShard(requested(after, 'sharded'), 0)], [false, true]);
 });
 
-test('a switch must directly follow the start of its attempt', () => {
+test('a layout switch fails if another topology edit followed the start of its attempt', () => {
   const attempt = withAttempt(requested(ringOf(3), 'unsharded'), TO_UNSHARDED);
   assert.throws(() => withSwitch(edited(attempt, {})), /directly follows/);
 });
 
-test('a change waits for a replica that is being rebuilt, and does not stage for it', () => {
+test('a layout change takes no step while a replica is being rebuilt', () => {
   const loss = { kind: 'rebuilding', placementClass: 'default', partition: 5, actor: 2 } as const;
   assert.equal(nextLayoutStep(changeReplicas(requested(ringOf(3), 'unsharded'), [loss])), undefined);
 });
 
-test('with other replicas the database is staged, and cancelling removes the unused staging class', () => {
+test('a change to other replicas uses a staging class, which cancelling the change removes', () => {
   const before = requested(ringOf(5), 'unsharded');
   assert.equal(nextLayoutStep(before)?.kind, 'stage');
   const staging = withStagingClass(before, 0);

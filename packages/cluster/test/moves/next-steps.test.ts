@@ -113,8 +113,8 @@ class Ring {
   }
 }
 
-describe('the steps of a replica that moves', () => {
-  it('adds a spare, counts it and drops the absent replica, and goes the same way home', () => {
+describe('the steps of a replica move', () => {
+  it("moves a long-down member's replica to a spare in three steps, and back when it recovers", () => {
     const ring = new Ring(4);
     const [a, b, c, s] = ring.cast;
     assert.deepEqual(ring.run({}), []);
@@ -125,7 +125,7 @@ describe('the steps of a replica that moves', () => {
     assert.equal(ring.placements[0]?.number, 7);
   });
 
-  it('finds the home that rings were founded with: another one would move their replicas after an upgrade', () => {
+  it('computes the same target placement as earlier releases, so an upgrade moves no replicas', () => {
     const homePlan = homePlanOf(new Ring(['a/r1/h1', 'a/r1/h2', 'a/r2/h3', 'b/r1/h4', 'b/r2/h5'], 8).first).get('main');
     assert.equal(
       createHash('sha256').update(JSON.stringify(homePlan?.replicas)).digest('hex').slice(0, 16),
@@ -133,7 +133,7 @@ describe('the steps of a replica that moves', () => {
     );
   });
 
-  it('takes no step before a leader has served under the present placement', () => {
+  it('takes no step until a leader has served under the current replica set', () => {
     const ring = new Ring(4);
     const away = ring.cast.slice(0, 1);
     for (let step = 0; step < 3; step += 1) {
@@ -142,21 +142,21 @@ describe('the steps of a replica that moves', () => {
     }
   });
 
-  it('counts no replica that is not caught up', () => {
+  it('does not give a new replica a vote until it is caught up and reachable', () => {
     const ring = new Ring(4);
     const [a, b, c, s] = ring.cast;
     assert.deepEqual(ring.run({ away: [a], behind: [s] }), [`${a} ${b} ${c} (${s})`]);
     assert.deepEqual(ring.run({ away: [a], down: [s], caughtUp: [s] }), []);
   });
 
-  it('undoes a move when the absent member is back before the spare is filled', () => {
+  it('undoes a move if the down member returns before the spare has caught up', () => {
     const ring = new Ring(4);
     const [a, b, c] = ring.cast;
     ring.step({ away: [a] });
     assert.deepEqual(ring.run({ fresh: [a] }), [`${a} ${b} ${c}`]);
   });
 
-  it('keeps a caught-up spare until all that stay are caught up', () => {
+  it('keeps a caught-up spare until all remaining replicas are caught up', () => {
     const ring = new Ring(4);
     const [a, b, c] = ring.cast;
     for (let step = 0; step < 2; step += 1) ring.step({ away: [a] });
@@ -164,7 +164,7 @@ describe('the steps of a replica that moves', () => {
     assert.deepEqual(ring.run({}), [`${a} ${b} ${c}`]);
   });
 
-  it('takes another spare for one that dies or runs full, before or after it counts', () => {
+  it('chooses another spare if the first one fails or runs out of disk space', () => {
     for (const [steps, trouble] of [
       [1, 'away'],
       [3, 'away'],
@@ -179,25 +179,25 @@ describe('the steps of a replica that moves', () => {
     }
   });
 
-  it('gives no replica to a member that has little room or has only just come up', () => {
+  it('gives no replica to a member that is low on disk space or has only just come up', () => {
     const ring = new Ring(4);
     const [a, , , s] = ring.cast;
     assert.deepEqual(ring.run({ away: [a], rooms: { [s]: 'little' } }), []);
     assert.deepEqual(ring.run({ away: [a], fresh: [s] }), []);
   });
 
-  it('leaves a replica that its leader has level, whatever the failure detector says', () => {
+  it('keeps a replica that its leader reports as caught up, even if its node appears down', () => {
     const ring = new Ring(4);
     const away = ring.cast.slice(0, 1);
     assert.deepEqual(ring.run({ away, caughtUp: away }), []);
   });
 
-  it('takes no spare while more than a third of the members is down', () => {
+  it('uses no spare while more than a third of the members are down', () => {
     assert.deepEqual(new Ring(5, 4).run({ away: [1], down: [2] }), []);
     assert.notDeepEqual(new Ring(6, 4).run({ away: [1], down: [2] }), []);
   });
 
-  it('keeps a replica in its rack or data centre, and so moves nothing for one that is lost', () => {
+  it('picks a spare only in the same rack or data centre, and none if that whole domain is down', () => {
     for (const place of ['d/rX', 'dX/r']) {
       const places = [0, 0, 1, 1, 2, 2].map((domain, n) => `${place.replace('X', String(domain))}/h${n}`);
       const ring = new Ring(places, 4);
@@ -207,18 +207,18 @@ describe('the steps of a replica that moves', () => {
     }
   });
 
-  it('moves nothing of a class with two copies, even if its leader has not noticed the absence yet', () => {
+  it('uses no spare with a replication factor of two, even if the leader still serves', () => {
     const ring = new Ring(4, 3, 2);
     assert.deepEqual(ring.run({ away: [1], served: true }), []);
   });
 
-  it('puts no spare on a host of the home', () => {
+  it("picks no spare on a host that has one of the partition's target replicas", () => {
     const ring = new Ring(['d/r/h1', 'd/r/h1', 'd/r/h2', 'd/r/h3'], 3);
     assert.deepEqual(ring.run({ away: [1] }), []);
     assert.ok(!hasSpares(homePlanOf(new Ring(3).first)));
   });
 
-  it('fills a bounded number of replicas at a time, and shares them among the spares', () => {
+  it('limits the number of concurrent rebuilds, and spreads them evenly over the spares', () => {
     const ring = new Ring(6, 8);
     ring.step({ away: [1] });
     assert.equal(ring.texts.filter((text) => text.includes('(')).length, MAX_FILLING);
@@ -227,7 +227,7 @@ describe('the steps of a replica that moves', () => {
     assert.ok(Math.max(...held) - Math.min(...held) <= 4, held.join());
   });
 
-  it('changes one replica at a time under any facts, and ends at home', () => {
+  it('changes one replica at a time under random failures, and ends at the target placement', () => {
     for (let seed = 0; seed < 60; seed += 1) {
       const random = new SimRandom(seed);
       const places = Array.from({ length: 4 + random.below(6) }, () => random.below(8));

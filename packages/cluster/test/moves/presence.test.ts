@@ -18,8 +18,8 @@ function watching(spareAfterMs: number): (seconds: number, down: readonly number
   };
 }
 
-describe('how long members are up or down', () => {
-  it('holds a member away after the wait, and steady half a minute after its return', () => {
+describe('AvailabilityTracker', () => {
+  it('marks a member `away` after spareAfterMs of downtime, and `steady` after 30 s of uptime', () => {
     const pass = watching(60_000);
     assert.deepEqual([...pass(60, [5]).away], []);
     assert.deepEqual([...pass(1, [5]).away], [5]);
@@ -28,12 +28,12 @@ describe('how long members are up or down', () => {
     assert.ok(pass(1, []).steady.has(5));
   });
 
-  it('holds a member that comes and goes neither away nor steady', () => {
+  it('marks a flapping member as neither `away` nor `steady`', () => {
     const pass = watching(60_000);
     for (let round = 0; round < 5; round += 1) assert.ok(!pass(50, [5]).away.has(5) && !pass(20, []).steady.has(5));
   });
 
-  it('does not count the time in which this node was cut off, or stood still', () => {
+  it('does not count downtime while the observing node lacks a majority or is paused', () => {
     const cutOff = watching(60_000);
     cutOff(600, [3, 4, 5]);
     assert.equal(cutOff(10, [5]).away.size, 0);
@@ -42,7 +42,7 @@ describe('how long members are up or down', () => {
     assert.equal(stalled(600, [5], 600_000).away.size, 0);
   });
 
-  it('holds nobody away when spares are off, and still lets replicas return', () => {
+  it('with spares disabled, marks no member `away` but still marks running members `steady`', () => {
     const { away, steady } = watching(Number.POSITIVE_INFINITY)(600, [5]);
     assert.deepEqual([away.size, steady.size], [0, 4]);
   });

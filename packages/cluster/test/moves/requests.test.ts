@@ -108,7 +108,7 @@ function unlessRefused(topology: Topology, edit: () => Topology | undefined): To
   }
 }
 
-test('a change that runs alone copies exactly the replicas of its plan', () => {
+test('a single membership change copies exactly as many replicas as its plan predicts', () => {
   for (let seed = 0; seed < 40; seed += 1) {
     const random = new SimRandom(seed);
     let topology = ringOf(1 + random.below(5), 1 + random.below(4));
@@ -124,7 +124,7 @@ test('a change that runs alone copies exactly the replicas of its plan', () => {
   }
 });
 
-test('changes that overlap, are paused, cancelled and doubled all end, with every replica at home', () => {
+test('overlapping, paused and cancelled changes end at the target placement, even across a split', () => {
   for (let seed = 0; seed < 60; seed += 1) {
     const random = new SimRandom(seed);
     let topology = startChange(ringOf(1 + random.below(5), 1 + random.below(4)), { kind: 'rebalance' }, ASKER);
@@ -154,7 +154,7 @@ test('changes that overlap, are paused, cancelled and doubled all end, with ever
   }
 });
 
-test('a refusal says what would do', () => {
+test('a rejected membership request has an error code, and a message that suggests a remedy', () => {
   const refuses = (
     ring: Topology,
     request: ChangeRequest,
@@ -184,7 +184,7 @@ test('a refusal says what would do', () => {
   refuses(ringOf(2, 1), remove, 'copies', /n1 is unreachable and has the only replica of 8 partitions/, new Map());
 });
 
-test('a plan shows the bytes, the balance and the constraints that cannot be met', () => {
+test('a change plan shows the bytes to copy, the balance and the constraints that cannot be met', () => {
   const ring = ringOf(['d/r1/1', 'd/r1/2', 'd/r2/3']);
   const plan = planChange(ring, added('n4', 'd/r2/4'), stocksOf(ring));
   assert.deepEqual([plan.replicas, plan.bytes, plan.imbalanceAfter], [12, 0.75 * GIB, 0]);
@@ -200,7 +200,7 @@ test('a plan shows the bytes, the balance and the constraints that cannot be met
   );
 });
 
-test('a promise to hold no hints counts only for the change that it was given under', () => {
+test('a leaving member is removed only if it reported its hints delivered for the current change', () => {
   const first = startChange(ringOf(4), { kind: 'weight', node: 'n4', weight: 0 }, ASKER);
   const leaving = startChange(settled(first).topology, { kind: 'remove', node: 'n4' }, ASKER);
   const facts = { down: new Set<number>(), up: new Set([1, 2, 3, 4]), wallMs: 0 };
@@ -219,7 +219,7 @@ function grown(): Topology {
   return withLabel(startChange(ringOf(2), added('n3'), ASKER, 1000), 'autoscaler', 'n2');
 }
 
-test('a document of version 3 is read and written as its fixture has it', () => {
+test('a version 3 topology is decoded from and encoded to the bytes of its fixture', () => {
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-3', import.meta.url)));
   const read = decodeTopology(bytes);
   assert.deepEqual(
@@ -229,7 +229,7 @@ test('a document of version 3 is read and written as its fixture has it', () => 
   assert.deepEqual(encodeTopology(grown()), bytes);
 });
 
-test('changed bytes of version 3 with a right checksum are refused, or are the one form of what they say', () => {
+test('mutated version 3 bytes with a valid checksum are rejected, or re-encode identically', () => {
   const random = new SimRandom('version 3');
   const bytes = encodeTopology(grown());
   for (let count = 0; count < 3000; count += 1) {
@@ -258,7 +258,7 @@ test('a rebalance regroups a large ring step by step, and copies only what its p
   assert.deepEqual([again.replicas, again.warnings], [0, []]);
 });
 
-test('no other change regroups a ring, and the plan says when a rebalance would help', () => {
+test('removal and evacuation do not regroup replicas, and the plan recommends a rebalance', () => {
   const places = Array.from({ length: 16 }, (_, n) => `d${n < 15 ? n % 3 : 3}/r/h${n}`);
   const topology = ringOf(places, 3, [], 6);
   const share = (3 * 64) / 16;

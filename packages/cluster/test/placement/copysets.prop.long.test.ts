@@ -53,7 +53,7 @@ test('regrouped plans are spread, balanced and ordered, and a second rebalance m
   assert.ok(regroupings > CLUSTERS / 4, `only ${regroupings} rings were regrouped`);
 });
 
-test('with equal shares and three copies a node has at most eight partners, in a ring of any size', () => {
+test('with equal weights and three replicas, a node has at most eight partners in any size of ring', () => {
   const shapes = [
     [10, 1, 8],
     [14, 7, 8],
@@ -70,7 +70,7 @@ test('with equal shares and three copies a node has at most eight partners, in a
   }
 });
 
-test('with any weights and domains, partners are limited in proportion to the share', () => {
+test("with any weights and failure domains, a node's partners are bounded by its replica count", () => {
   for (let seed = 1; seed <= CLUSTERS; seed += 1) {
     const random = new SimRandom(seed);
     const members = drawMembers(random, 20 + random.below(40));
@@ -93,7 +93,7 @@ test('rings of up to nine nodes are never regrouped', () => {
   }
 });
 
-test('a regrouped ring changes its members with few moves, and is regrouped again with a third at most', () => {
+test('after regrouping, a member change moves few replicas, and regrouping again at most a third', () => {
   for (const change of ['add', 'remove', 'replace'] as const) {
     const topology = changed(new SimRandom(1), regrouped(evenRing(30, 1, 9)), change);
     const plan = planReplicas(topology);

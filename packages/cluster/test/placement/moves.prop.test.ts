@@ -17,7 +17,7 @@ import { clusterOf, copies, drawClass, drawCluster, drawMembers, member } from '
 /** `TORC_ROUNDS` multiplies the number of test cases. */
 const PLANS = 600 * Number(process.env['TORC_ROUNDS'] ?? 1);
 
-test('changes of small clusters move at most 1.1 times the fewest replicas that any plan moves, or one more', () => {
+test('a change of a small cluster moves at most 10 % or one replica more than the optimum', () => {
   const seen = new Set<string>();
   let moves = 0;
   let fewest = 0;
@@ -47,7 +47,7 @@ test('changes of small clusters move at most 1.1 times the fewest replicas that 
   assert.ok(moves <= 1.01 * fewest, `${moves} moves in all where ${fewest} are enough`);
 });
 
-test('a plan that moves more than it need is seen by the exact minimum', () => {
+test('the minimum-moves oracle exposes a plan with unnecessary moves', () => {
   const members = ['a', 'b', 'c', 'd'].map((id, node) => member(id, node + 1));
   const topology = planned(clusterOf(members, 3, copies(2)));
   const [planOf] = planReplicas(topology).classes;
@@ -80,7 +80,7 @@ function unavoidable(topology: Topology, plan: Plan): number {
   );
 }
 
-test('one node more or less in a cluster of any size moves at most 1.1 times the unavoidable share', () => {
+test('adding, removing or reweighting a node moves at most 1.1 times the minimum, at any size', () => {
   for (const [seed, nodes] of [4, 10, 30, 100, 300, 1000].entries()) {
     const random = new SimRandom(seed);
     const members = Array.from({ length: nodes }, (_, node) =>
@@ -102,20 +102,20 @@ test('one node more or less in a cluster of any size moves at most 1.1 times the
   }
 });
 
-test('a plan that is carried out leaves nothing to do', () => {
+test('replanning after a plan has been applied produces no edits', () => {
   for (let seed = 1; seed <= 100; seed += 1) {
     const topology = planned(drawCluster(new SimRandom(seed)));
     assert.deepEqual(editsOf(topology, planReplicas(topology)), [], `seed ${seed}`);
   }
 });
 
-test('doubling the partitions of a balanced cluster moves next to nothing', () => {
+test('doubling the partitions of a balanced cluster moves at most as many replicas as it has nodes', () => {
   const members = Array.from({ length: 10 }, (_, node) => member(`n${node}`, node + 1));
   const doubled = doublePartitions(planned(clusterOf(members, 8, copies(3))));
   assert.ok(movedReplicas(doubled, planReplicas(doubled)) <= members.length);
 });
 
-test('a member that replaces another takes its replicas over, and the old one may go', () => {
+test('a replacement member takes over exactly the replicas of the old one, which can then be removed', () => {
   const members = Array.from({ length: 6 }, (_, node) => member(`n${node}`, node + 1));
   const topology = planned(clusterOf(members, 6, copies(3)));
   const held = topology.classes[0]?.placements.filter(({ replicas }) =>

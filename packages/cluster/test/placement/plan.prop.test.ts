@@ -23,7 +23,7 @@ import { clusterOf, copies, drawCluster, member } from '../support/worlds.ts';
 /** `TORC_ROUNDS` multiplies the number of test cases. */
 const CLUSTERS = 600 * Number(process.env['TORC_ROUNDS'] ?? 1);
 
-test('fresh plans are spread, balanced and ordered, and say what does not hold', () => {
+test('plans for new clusters are spread, balanced and ordered, and report unmet constraints', () => {
   let thousands = 0;
   for (let seed = 1; seed <= CLUSTERS; seed += 1) {
     const topology = checked(drawCluster(new SimRandom(seed)));
@@ -33,7 +33,7 @@ test('fresh plans are spread, balanced and ordered, and say what does not hold',
   assert.ok(thousands > 0, 'no cluster of a thousand nodes was drawn');
 });
 
-test('the order of members changes nothing', () => {
+test('the plan does not depend on the order of the members', () => {
   for (let seed = 1; seed <= 100; seed += 1) {
     const random = new SimRandom(seed);
     const topology = drawCluster(random);
@@ -52,7 +52,7 @@ test('the order of members changes nothing', () => {
   }
 });
 
-test('where nothing limits it a share is that of the weight', () => {
+test("without failure-domain limits, a node's share of replicas is proportional to its weight", () => {
   const members = Array.from({ length: 50 }, (_, node) => member(`n${node}`, node + 1, { weight: 100 + node }));
   const [plan] = planReplicas(clusterOf(members, 10, copies(3))).classes;
   const weights = members.reduce((sum, { weight }) => sum + weight, 0);
@@ -62,7 +62,7 @@ test('where nothing limits it a share is that of the weight', () => {
   }
 });
 
-test('what a limit keeps from one node goes to all others alike', () => {
+test("replicas beyond a heavy node's limit are divided equally among the other nodes", () => {
   const members = ['a', 'b', 'c', 'd'].map((id, node) => member(id, node + 1));
   const heavy = members.with(0, member('a', 1, { weight: 10_000 }));
   const plan = planReplicas(clusterOf(heavy, 4, copies(2)));
@@ -81,7 +81,7 @@ test('what a limit keeps from one node goes to all others alike', () => {
   );
 });
 
-test('in a fresh plan the partners of a node are many: its work falls on many when it is down', () => {
+test('in a new 60-node cluster, each node shares partitions with at least 30 others', () => {
   const members = Array.from({ length: 60 }, (_, node) => member(`n${node}`, node + 1));
   const [placed] = planned(clusterOf(members, 10, copies(3))).classes;
   for (const { actor } of members) {
@@ -91,7 +91,7 @@ test('in a fresh plan the partners of a node are many: its work falls on many wh
   }
 });
 
-test('two classes round up other nodes', () => {
+test('two placement classes give their leftover replicas to different nodes', () => {
   const members = Array.from({ length: 11 }, (_, node) => member(`n${node}`, node + 1));
   const plan = planReplicas(clusterOf(members, 6, copies(3, 'one'), copies(3, 'two')));
   const rounded = plan.classes.map(({ replicas }) =>
@@ -116,7 +116,7 @@ const withReplicas = (planned: ClassPlan, change: (replicas: Uint32Array) => voi
   return { ...planned, replicas };
 };
 
-test('planted: two replicas on one node, one rack, in one data centre are seen', () => {
+test('the plan checker detects replicas that share a host, a rack or a data centre', () => {
   const { topology, planned } = world();
   const placed = topology.classes[0] as Topology['classes'][number];
   const preferred = candidatesOf(topology).find(({ actor }) => actor === planned.replicas[0]) as Member;
@@ -148,7 +148,7 @@ test('planted: two replicas on one node, one rack, in one data centre are seen',
   );
 });
 
-test('planted: a replica too many, a share too large, a first place too often, a silent plan are seen', () => {
+test('the plan checker detects imbalance, unfair shares, uneven leaders and unreported violations', () => {
   const { topology, plan, planned } = world();
   const placed = topology.classes[0] as Topology['classes'][number];
   const [a, b] = [1, 2];

@@ -33,7 +33,7 @@ function answering(level: Level, replicas: readonly CountedReplica[]): number[][
   return sets.filter((set) => 2 * set.length > nodes.length && beyond.every((quorum) => isMet(quorum, set)));
 }
 
-test('a number is at least so many disks, and `all` is all', () => {
+test('a numeric level needs that many replicas and at least a majority, and `all` needs every one', () => {
   forAll((replicas) => {
     for (let count = 2; count <= replicas.length; count += 1) {
       const least = Math.min(...answering(count, replicas).map(({ length }) => length));
@@ -44,7 +44,7 @@ test('a number is at least so many disks, and `all` is all', () => {
   });
 });
 
-test('a read at local_quorum meets every write at each_quorum, and those at local_quorum of its data centre', () => {
+test('a local_quorum read overlaps every each_quorum write and same-data-centre local_quorum write', () => {
   forAll((replicas) => {
     const writes = [...answering('each_quorum', replicas), ...answering('local_quorum', replicas)];
     for (const read of answering('local_quorum', replicas)) {
@@ -53,7 +53,7 @@ test('a read at local_quorum meets every write at each_quorum, and those at loca
   });
 });
 
-test('only `one` and `quorum` do with fewer nodes than they name', () => {
+test('only the levels `one` and `quorum` allow a sloppy quorum', () => {
   forAll((replicas) => {
     const sloppy = NAMED_LEVELS.filter((level) => {
       const demand = demandOf(level, replicas, 'a');
@@ -63,7 +63,7 @@ test('only `one` and `quorum` do with fewer nodes than they name', () => {
   });
 });
 
-test('a level that the replicas cannot satisfy says why', () => {
+test('a level that the replicas cannot satisfy is reported with the reason', () => {
   const two = [1, 2].map((node) => ({ node, dc: 'a' }));
   assert.deepEqual(demandOf('three', two, 'a'), { impossible: 'three requires 3 replicas, but the partition has 2' });
   assert.deepEqual(demandOf('local_one', two, 'b'), {

@@ -25,7 +25,7 @@ function copierOf(keyBytes: number): KeyCopier {
 const WHOLE = copierOf(Infinity);
 const change = (size: number): Uint8Array => new Uint8Array(size);
 
-test('a follower is given what came after its last commit', () => {
+test('`after` returns only the changes after the given log position', () => {
   const backlog = new Backlog(WHOLE, at(1, 0));
   const changes = [10, 20, 30].map(change);
   for (const [number, part] of changes.entries()) backlog.add(at(1, number + 1), part);
@@ -35,7 +35,7 @@ test('a follower is given what came after its last commit', () => {
   assert.equal(backlog.reaches({ term: { placement: 0, count: 9, node: 9 }, number: 9 }), false);
 });
 
-test('the oldest changes go first, and none after the last known commit', () => {
+test('trimming drops the oldest changes first, and never an uncommitted one', () => {
   const backlog = new Backlog(WHOLE, at(1, 0));
   for (let number = 1; number <= 4; number += 1) backlog.add(at(1, number), change(100));
   backlog.trim(at(1, 2), 250);
@@ -45,7 +45,7 @@ test('the oldest changes go first, and none after the last known commit', () => 
   assert.equal(backlog.after(at(1, 2)).length, 2, 'what may have to be undone stays, however large');
 });
 
-test('changes are copied, and come back as they were across chunks and terms', () => {
+test('added changes are copied, and are returned intact across chunks and terms', () => {
   const backlog = new Backlog(WHOLE, at(1, 0));
   const all = Array.from({ length: 600 }, (_, n) => change((n * 7919) % (n % 50 === 0 ? 40_000 : 300)).fill(n));
   for (const [n, changes] of all.entries()) {
@@ -59,7 +59,7 @@ test('changes are copied, and come back as they were across chunks and terms', (
   assert.deepEqual(backlog.after(at(1, 0)), [...all.slice(230, 390), change(5)]);
 });
 
-test('a join takes the place of what was never committed', () => {
+test('a catch-up replaces the uncommitted entries', () => {
   const backlog = new Backlog(WHOLE, at(1, 0));
   for (let number = 1; number <= 3; number += 1) backlog.add(at(1, number), change(number));
   backlog.replaceAfter(at(1, 1), at(2, 7), change(50));
@@ -69,7 +69,7 @@ test('a join takes the place of what was never committed', () => {
   );
 });
 
-test('only keys are kept, and the size of their changes says how many', () => {
+test('the backlog stores only keys, but its size limit counts the whole changes', () => {
   for (const size of [200, 60_000]) {
     const backlog = new Backlog(copierOf(20), at(1, 0));
     for (let number = 1; number <= 5000; number += 1) {
@@ -104,12 +104,12 @@ function listSet(): KeySet {
 
 const numbersIn = (lists: readonly Uint8Array[] | undefined): unknown => lists?.map(([first]) => first);
 
-test('the size after a position counts whole chunks and parts of them', () => {
+test('sizeAfter is exact for positions both at and between chunk boundaries', () => {
   const backlog = backlogOf(200, 100);
   for (const number of [0, 1, 77, 199, 200]) assert.equal(backlog.sizeAfter(at(1, number)), 100 * (200 - number));
 });
 
-test('a pin keeps entries beyond the size limit, up to 256 times that limit', () => {
+test('entries after the pinned position are kept beyond the size limit, up to 256 times that limit', () => {
   const backlog = backlogOf(100, 100);
   backlog.pinned = at(1, 10);
   backlog.trim(at(1, 100), 200);
@@ -119,7 +119,7 @@ test('a pin keeps entries beyond the size limit, up to 256 times that limit', ()
   assert.ok(backlog.sizeBytes <= 256 * 25 && backlog.sizeBytes > 200 * 25, String(backlog.sizeBytes));
 });
 
-test('the missed keys get every key after their position, whether entries or whole chunks are dropped', () => {
+test('the missed-key set receives every trimmed key after its start position', () => {
   for (const keepBytes of [100, 4000]) {
     const backlog = backlogOf(200, 100);
     backlog.missed = new MissedKeys(at(1, 5), listSet(), { freeBytes: Infinity });
@@ -132,14 +132,14 @@ test('the missed keys get every key after their position, whether entries or who
   }
 });
 
-test('missed keys that exceed the shared budget are given up whole, which leaves room for the others', () => {
+test('a missed-key set that exceeds the shared budget is discarded whole, freeing room for others', () => {
   const budget = { freeBytes: 250 };
   const [first, second] = [0, 1].map(() => new MissedKeys(at(1, 0), listSet(), budget)) as [MissedKeys, MissedKeys];
   for (const missed of [first, second, first, second, first]) missed.add(change(100));
   assert.deepEqual([first.after(at(1, 0)), second.after(at(1, 0))?.length, budget.freeBytes], [undefined, 2, 50]);
 });
 
-test('a history is dated by its bounds, but never before an earlier entry or after the last commit', () => {
+test('restored entries get positions that never decrease and never exceed the last commit', () => {
   const backlog = new Backlog(WHOLE, at(0, 0));
   const entries = [at(1, 5), at(1, 4), at(1, 20), undefined].map((upTo, n) => ({
     upTo,
@@ -152,7 +152,7 @@ test('a history is dated by its bounds, but never before an earlier entry or aft
   assert.deepEqual(numbersIn(backlog.after(at(1, 8))), [2, 3]);
 });
 
-test('a history that begins after the last commit is not used', () => {
+test('restore ignores a history that begins after the last commit', () => {
   const backlog = new Backlog(WHOLE, at(0, 0));
   backlog.restore(at(1, 9), { since: at(1, 12), entries: [{ upTo: undefined, keys: change(1), sizeBytes: 1 }] });
   assert.deepEqual([backlog.since, backlog.sizeBytes], [at(1, 9), 0]);

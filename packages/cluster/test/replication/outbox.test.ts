@@ -26,7 +26,7 @@ function turn(outbox: Outbox, appendTo: number, ack: Ack, repeatMs: number): str
   return outbox.takeSent().map(({ message }) => (message.type === 'append' && message.receipt ? 'both' : message.type));
 }
 
-test('a plain acknowledgement rides, and the newest is repeated when the oldest is due', () => {
+test('acknowledgements are piggybacked on appends, and only the newest is later resent separately', () => {
   const outbox = new Outbox(1000);
   assert.deepEqual([turn(outbox, 2, ackOf(1), 50), turn(outbox, 2, ackOf(2), 90)], [['both'], ['both']]);
   outbox.repeatAcks(49);
@@ -36,7 +36,7 @@ test('a plain acknowledgement rides, and the newest is repeated when the oldest 
   assert.deepEqual(outbox.takeSent(), [{ to: 2, message: ackOf(2), isDeferred: false }]);
 });
 
-test('one that says more, or finds no append, goes by itself, and no older one follows it', () => {
+test('an ack with extra data or no append to carry it is sent separately, and cancels the resend', () => {
   const rejected = [{ partition: 1, term: NO_TERM }];
   for (const [appendTo, more] of [
     [2, { rejected }],
@@ -51,7 +51,7 @@ test('one that says more, or finds no append, goes by itself, and no older one f
   }
 });
 
-test('a partition that is left goes out of the append that gathers, and not out of an earlier one of the turn', () => {
+test("stepping down removes a partition's entries from the open append, but not from earlier ones", () => {
   const stream = new Streams().open(2, STREAM);
   const entries = [1, 2, 1, 3].map((partition, n) => ({ partition, changes: new Uint8Array(90 * n + 1).fill(n) }));
   const appends = [9, 1].map((left) => {

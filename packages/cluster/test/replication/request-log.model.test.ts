@@ -26,7 +26,7 @@ function compare(names: RequestLog, all: readonly Ran[]): void {
   for (const { id, stamp } of all.slice(0, -kept.length)) assert.equal(names.find(id, stamp).was, 'lost');
 }
 
-test('through trims and joins each command keeps its name, its position and its own reply', () => {
+test('each request keeps its id, log position and reply across trims and catch-ups', () => {
   const step = fc.record({ reply: fc.uint8Array({ maxLength: 12 }), undone: fc.integer({ min: -60, max: 9 }) });
   const property = fc.property(fc.array(step, { minLength: 60, maxLength: 120 }), (steps) => {
     const names = new RequestLog(0);

@@ -8,18 +8,18 @@ const name = (count: number): { node: number; boot: number; count: number } => (
 const ONE = Uint8Array.of(1);
 const at = (count: number, number: number): Position => ({ term: { placement: 1, count, node: 1 }, number });
 
-test('what was carried out is found, and what was not can run', () => {
+test('an executed request is found with its reply, and an unseen one is reported as new', () => {
   const requests = new RequestLog(100);
   requests.add(name(1), at(1, 5), 130, ONE);
   assert.deepEqual(requests.find(name(1), 120), { was: 'done', at: at(1, 5), reply: ONE });
   assert.deepEqual(requests.find(name(2), 120), { was: 'new' });
 });
 
-test('what was first sent before this node started is lost: names are not written down', () => {
+test('a request first sent before the node started has an unknown outcome', () => {
   assert.deepEqual(new RequestLog(100).find(name(1), 90), { was: 'lost' });
 });
 
-test('what was never committed can run again once a join has replaced it', () => {
+test('an uncommitted request may run again once a catch-up has undone it', () => {
   const requests = new RequestLog(0);
   for (let number = 1; number <= 3; number += 1) requests.add(name(number), at(1, number), number, ONE);
   const message = Uint8Array.of(9, 2, 9);
@@ -32,7 +32,7 @@ test('what was never committed can run again once a join has replaced it', () =>
   assert.equal(requests.replyBytes, 2);
 });
 
-test('the oldest names go, and with them the word about that time', () => {
+test('trimming evicts the oldest ids, after which requests of that age have an unknown outcome', () => {
   const requests = new RequestLog(0);
   for (let count = 1; count <= 130; count += 1) requests.add(name(count), at(1, count), count * 10, NO_REPLY);
   requests.trim(100, 0);
@@ -41,7 +41,7 @@ test('the oldest names go, and with them the word about that time', () => {
   assert.equal(requests.find(name(500), 301).was, 'new');
 });
 
-test('the oldest replies go before their names: what nobody waits for is not asked for', () => {
+test('trimming evicts the oldest replies but keeps their request ids', () => {
   const requests = new RequestLog(0);
   for (let count = 1; count <= 10; count += 1)
     requests.add(name(count), at(1, count), count, new Uint8Array(20).fill(count));
@@ -57,7 +57,7 @@ test('the oldest replies go before their names: what nobody waits for is not ask
   assert.deepEqual([8, 9, 11].map(replyOf), [undefined, 9, 11]);
 });
 
-test('a recent reply and all later ids outlast the limits, until the reply is old', () => {
+test('a recent reply and all later request ids are exempt from the limits until the reply is old', () => {
   const requests = new RequestLog(0);
   const add = (count: number, recentStamp: number): void => {
     requests.add(name(count), at(1, count), count, count === 50 ? new Uint8Array(20).fill(7) : NO_REPLY);

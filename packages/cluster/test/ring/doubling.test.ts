@@ -4,14 +4,14 @@ import { partitionOf } from '@torc/base/position';
 import { arcOf, isArc, partitionOfArc, partsOf, wantedBits } from '../../src/ring/doubling.ts';
 import { firstPartitionOf } from '../../src/ring/partition-number.ts';
 
-test('a ring wants 16 partitions for each member, never fewer than it has, and at most one for each slot', () => {
+test('the target is 16 partitions per member, never below the current count or above one per slot', () => {
   const wanted = (members: number, partitionBits: number): number =>
     wantedBits({ members: Array.from({ length: members }), partitionBits });
   assert.deepEqual([wanted(1, 0), wanted(3, 4), wanted(4, 4), wanted(5, 4)], [4, 6, 6, 7]);
   assert.deepEqual([wanted(3, 8), wanted(16, 8), wanted(17, 8), wanted(4096, 8)], [8, 8, 9, 14]);
 });
 
-test('an arc names the partition of its keys at every size up to its own, in every class', () => {
+test('a range id maps to the partition that contains it, unless the partitions are smaller than it', () => {
   for (const first of [0, firstPartitionOf(63)]) {
     for (const position of [0, 0x12345678, 0x80000000, 0xffffffff]) {
       for (let arcBits = 0; arcBits <= 14; arcBits += 1) {
@@ -25,7 +25,7 @@ test('an arc names the partition of its keys at every size up to its own, in eve
   }
 });
 
-test('the parts of a partition stay in its class', () => {
+test('the children of a split partition stay in its placement class', () => {
   assert.deepEqual(partsOf(3, 1), [6, 7]);
   const first = firstPartitionOf(2);
   assert.deepEqual(partsOf(first + 1, 2), [first + 4, first + 5, first + 6, first + 7]);

@@ -9,7 +9,7 @@ import { MAX_PARTITION_BITS, partitionCount } from '../../src/ring/partitions.ts
 const bits = fc.integer({ min: 0, max: MAX_PARTITION_BITS });
 const positions = fc.integer({ min: 0, max: 0xffffffff });
 
-test('a position lies in the range of its partition and in no other', () => {
+test('partitionOf maps a ring position to the equal-sized range that contains it', () => {
   fc.assert(
     fc.property(bits, positions, (bits, position) => {
       const partition = partitionOf(position, bits);
@@ -19,7 +19,7 @@ test('a position lies in the range of its partition and in no other', () => {
   );
 });
 
-test('the children of a partition cover what it covered', () => {
+test('after doubling, every position is in a child of its former partition', () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: MAX_PARTITION_BITS - 1 }), positions, (bits, position) => {
       const parent = partitionOf(position, bits);
@@ -28,6 +28,6 @@ test('the children of a partition cover what it covered', () => {
   );
 });
 
-test('what is no partition is a bug', () => {
+test('partitionCount throws InvariantError for more than 14 partition bits', () => {
   assert.throws(() => partitionCount(15), InvariantError);
 });

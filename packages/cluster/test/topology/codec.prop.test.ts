@@ -38,7 +38,7 @@ function resealed(bytes: Uint8Array): Uint8Array {
   return bytes;
 }
 
-test('a document comes back as it was, and its bytes come back as they were', () => {
+test('a topology survives an encoding round trip, and re-encodes to the same bytes', () => {
   for (let seed = 1; seed <= 150; seed += 1) {
     const random = new SimRandom(seed);
     const drawn = drawCluster(random);
@@ -50,7 +50,7 @@ test('a document comes back as it was, and its bytes come back as they were', ()
   }
 });
 
-test('every flipped bit and every cut is refused', () => {
+test('an encoded topology with any flipped bit or truncation is rejected', () => {
   const bytes = encodeTopology(example());
   for (let bit = 0; bit < bytes.length * 8; bit += 1) {
     const flipped = bytes.slice();
@@ -61,7 +61,7 @@ test('every flipped bit and every cut is refused', () => {
     assert.throws(() => decodeTopology(bytes.subarray(0, length)), CodecError);
 });
 
-test('bytes with a right checksum are refused, or are the one form of what they say', () => {
+test('mutated bytes with a valid checksum are rejected, or re-encode identically', () => {
   let refused = 0;
   let read = 0;
   const bytes = encodeTopology(example());
@@ -83,7 +83,7 @@ test('bytes with a right checksum are refused, or are the one form of what they 
   assert.ok(refused > 5000 && read > 500, `${refused} refused, ${read} read`);
 });
 
-test('a version that is not known is told by its number', () => {
+test('an unknown format version is rejected with an error that names it', () => {
   const later = encodeTopology(example());
   later[8] = 7;
   assert.throws(
@@ -92,7 +92,7 @@ test('a version that is not known is told by its number', () => {
   );
 });
 
-test('the example in docs/internals/formats/topology.md is what the code writes', () => {
+test("the example in docs/internals/formats/topology.md matches the encoder's output", () => {
   const page = readFileSync(new URL('../../../../docs/internals/formats/topology.md', import.meta.url), 'utf8');
   const rows = [...page.matchAll(/^[\da-f]{4} {2}((?:[\da-f]{2} )*[\da-f]{2})(?: {2,}.*)?$/gm)];
   const bytes = rows.flatMap(([, row]) => (row ?? '').split(' ').map((pair) => Number.parseInt(pair, 16)));

@@ -38,7 +38,7 @@ function ringOf(members: number): Topology {
   return withLayout(withUnshardedClass(shardedRing(members)), [1, 2], 'unsharded');
 }
 
-test('leaders and replicas are spread over the members, and the sharded partitions do not move', () => {
+test('unsharded partitions are spread evenly over the members, and sharded ones do not move', () => {
   const topology = ringOf(4);
   const { placements } = classOf(topology, UNSHARDED_CLASS);
   for (const { actor } of topology.members) {
@@ -49,7 +49,7 @@ test('leaders and replicas are spread over the members, and the sharded partitio
   assert.deepEqual(classOf(topology, 'default').placements, classOf(shardedRing(4), 'default').placements);
 });
 
-test('version 4 is read and written as its fixture has it', () => {
+test('a version 4 topology is decoded from and encoded to the bytes of its fixture', () => {
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-4', import.meta.url)));
   const read = decodeTopology(bytes);
   assert.deepEqual(
@@ -72,7 +72,7 @@ for (const [fixture, formatNumber, before] of [
   });
 }
 
-test('version 6, with a database in the staging class, is read and written as its fixture has it', () => {
+test('a version 6 topology with a database in the staging class matches its fixture both ways', () => {
   const requested = withLayoutRequests(ringOf(4), [{ db: 1, layout: 'sharded' }]) as Topology;
   const staged = withSwitch(withAttempt(withStagingClass(requested, 1), { db: 1, to: STAGING_CLASS }));
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-6', import.meta.url)));
@@ -84,7 +84,7 @@ test('version 6, with a database in the staging class, is read and written as it
   assert.deepEqual(encodeTopology(staged), bytes);
 });
 
-test('allowing collections changes only the version, whatever the format', () => {
+test('allowing collections changes only the version byte and checksum of an encoded topology', () => {
   for (const before of [shardedRing(3), ringOf(3)]) {
     const after: Topology = { ...before, allowsCollections: true };
     const bytes = encodeTopology(after);
@@ -93,11 +93,11 @@ test('allowing collections changes only the version, whatever the format', () =>
   }
 });
 
-test('a format that earlier releases read cannot have unsharded databases', () => {
+test('a topology with unsharded databases is invalid below format number 5', () => {
   assert.throws(() => edited(ringOf(3), { formatNumber: 4 }), /too old for unsharded databases/);
 });
 
-test('a split leaves an unsharded database whole, and its commands routable', () => {
+test('doubling the partitions does not split or move the partition of an unsharded database', () => {
   const [before, after] = [ringOf(3), doublePartitions(ringOf(3))].map((one) => classOf(one, UNSHARDED_CLASS));
   assert.deepEqual(after?.homes, before?.homes);
   assert.deepEqual(
@@ -109,7 +109,7 @@ test('a split leaves an unsharded database whole, and its commands routable', ()
   assert.equal(partitionOfArc(arcOf(partition, 3), 9), partition);
 });
 
-test('a membership change plans with the size of the unsharded database that moves', () => {
+test('a membership change plan uses the actual size of an unsharded database that moves', () => {
   const topology = ringOf(4);
   const holders = classOf(topology, UNSHARDED_CLASS).placements[1]?.replicas.map(({ actor }) => `n${actor}`) ?? [];
   const stocksWith = (freeBytes: number) =>

@@ -37,7 +37,7 @@ function refuses(edit: () => Topology, why: RegExp): void {
   assert.throws(edit, (error) => error instanceof TopologyError && why.test(error.message));
 }
 
-test('the first document has one active member that votes, and no replicas', () => {
+test('a bootstrapped topology has one active, voting member and no replicas', () => {
   const topology = fresh();
   assert.equal(topology.epoch, 1);
   assert.deepEqual(topology.voters, [1]);
@@ -48,7 +48,7 @@ test('the first document has one active member that votes, and no replicas', () 
   );
 });
 
-test('every edit is one epoch and leaves the document before it as it was', () => {
+test('every edit increments the epoch and leaves the previous topology unchanged', () => {
   const before = fresh();
   const copy = structuredClone(before);
   const after = [
@@ -62,7 +62,7 @@ test('every edit is one epoch and leaves the document before it as it was', () =
   assert.deepEqual(before, copy);
 });
 
-test('an actor number is never given again', () => {
+test('the numeric id of a removed member is not reused', () => {
   const two = addMember(fresh(), { id: 'n2', ...PLACE });
   const again = addMember(removeMember(two, 2), { id: 'n2', ...PLACE });
   assert.deepEqual(
@@ -71,13 +71,13 @@ test('an actor number is never given again', () => {
   );
 });
 
-test('a member that votes or holds replicas cannot go', () => {
+test('a member that is a voter or holds replicas cannot be removed', () => {
   refuses(() => removeMember(three(), 1), /a is a voter/);
   refuses(() => removeMember(three(), 2), /b still holds replicas of placement class class/);
   refuses(() => removeMember(three(), 9), /actor 9 is not a member/);
 });
 
-test('children of a doubled partition have its replicas under a higher number', () => {
+test('the children of a split partition inherit its replicas, with a higher placement number', () => {
   const before = three();
   const after = doublePartitions(before);
   assert.equal(after.partitionBits, 3);
@@ -88,7 +88,7 @@ test('children of a doubled partition have its replicas under a higher number', 
   refuses(() => doublePartitions({ ...fresh(), partitionBits: 14 }), /maximum of 16384 partitions/);
 });
 
-test('edits that break a rule are refused, each with its reason', () => {
+test('an edit that would make the topology invalid is rejected with the reason', () => {
   refuses(() => addMember(fresh(), { id: 'n1', ...PLACE }), /two members are called n1/);
   refuses(() => addMember(fresh(), { id: 'n 2', ...PLACE }), /"n 2" is not a valid node/);
   refuses(() => addMember(fresh(), { id: 'n2', ...PLACE, rack: 'r2' }), /share host h1 but differ in rack/);
@@ -114,7 +114,7 @@ test('edits that break a rule are refused, each with its reason', () => {
   );
 });
 
-test('a broken document is told in sentences', () => {
+test('validation describes each problem of an invalid topology', () => {
   const sound = three();
   assert.deepEqual(faultsOf(sound), []);
   const broken: readonly [Partial<Topology>, RegExp][] = [

@@ -14,7 +14,7 @@ function told(last: Topology, next: Topology): string | undefined {
   return recorded(last, next, AUTHOR).history?.at(-1)?.text;
 }
 
-test('an entry names members, voters and replicas', () => {
+test('a history entry describes changes to members, voters, replicas and the partition count', () => {
   const placed = changeReplicas(successor, [{ ...AT, kind: 'add', to: 1 }]);
   const added = changeReplicas(placed, [{ ...AT, kind: 'add', to: 2 }]);
   const filled = changeReplicas(added, [{ ...AT, kind: 'flag', actor: 1, rebuilding: true }]);
@@ -26,7 +26,7 @@ test('an entry names members, voters and replicas', () => {
   assert.equal(told(placed, edited(placed, {})), 'no changes');
 });
 
-test('a long text is cut, and the oldest entries go', () => {
+test('long history entries are truncated, and the oldest are dropped at the limit', () => {
   let topology = successor;
   for (let n = 0; n < 40; n += 1)
     topology = addMember(topology, { id: `m${n}`, host: 'h', rack: 'r', dc: 'd', weight: 1 });

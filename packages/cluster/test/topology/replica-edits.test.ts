@@ -32,7 +32,7 @@ function after(...edits: ReplicaEdit[]): { number: number | undefined; replicas:
   return { number: placement?.number, replicas: replicas?.join(' ') ?? '' };
 }
 
-test('the first replicas of a partition are full: nothing was written to it yet', () => {
+test('the first replicas of a new partition start as complete, not as rebuilding', () => {
   assert.deepEqual(placementOf(five()), {
     number: 1,
     replicas: [1, 2, 3].map((actor) => ({ actor, rebuilding: false, counted: true })),
@@ -40,7 +40,7 @@ test('the first replicas of a partition are full: nothing was written to it yet'
   assert.deepEqual(placementOf(five(), 0), { number: 0, replicas: [] });
 });
 
-test('each edit raises the number, and only a switch makes a full replica', () => {
+test('each edit raises the placement number, and only `switch` creates a complete replica', () => {
   assert.deepEqual(after({ ...AT, kind: 'switch', from: 2, to: 4 }), { number: 2, replicas: '1 4 3' });
   assert.deepEqual(after({ ...AT, kind: 'replace', from: 2, to: 4 }), { number: 2, replicas: '1 4? 3' });
   assert.deepEqual(after({ ...AT, kind: 'add', to: 4 }), { number: 2, replicas: '1 2 3 4?+' });
@@ -49,13 +49,13 @@ test('each edit raises the number, and only a switch makes a full replica', () =
   assert.deepEqual(after({ ...AT, kind: 'order', actors: [3, 1, 2] }), { number: 2, replicas: '3 1 2' });
 });
 
-test('a switch of a rebuilding replica leaves it rebuilding, and filled ends it', () => {
+test('a rebuilding replica stays rebuilding after `switch`, and becomes complete with `filled`', () => {
   const rebuilding: ReplicaEdit = { ...AT, kind: 'rebuilding', actor: 3 };
   assert.deepEqual(after(rebuilding, { ...AT, kind: 'switch', from: 3, to: 5 }), { number: 2, replicas: '1 2 5?' });
   assert.deepEqual(after(rebuilding, { ...AT, kind: 'filled', actor: 3 }), { number: 2, replicas: '1 2 3' });
 });
 
-test('many edits of one partition raise its number once, and the others’ not at all', () => {
+test("several edits of one partition raise its placement number once, and no other partition's", () => {
   const topology = changeReplicas(five(), [
     { ...AT, kind: 'add', to: 4 },
     { ...AT, kind: 'drop', from: 1 },
@@ -65,7 +65,7 @@ test('many edits of one partition raise its number once, and the others’ not a
   assert.equal(topology.epoch, five().epoch + 1);
 });
 
-test('what cannot be is refused, with partition and reason', () => {
+test('an invalid replica edit is rejected with the partition and the reason', () => {
   const refuses = (why: RegExp, ...edits: ReplicaEdit[]): void =>
     assert.throws(
       () => changeReplicas(five(), edits),

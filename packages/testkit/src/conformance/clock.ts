@@ -28,7 +28,7 @@ export const CLOCK_CASES: readonly Case<ClockBench>[] = [
     await advance(2);
     expect(clock.monotonicMs() >= last + 2, 'monotonic time covers the time that passed');
   }),
-  clockCase('monotonic time is finer than a millisecond', async ({ clock, advance }) => {
+  clockCase('monotonic time has sub-millisecond resolution', async ({ clock, advance }) => {
     let whole = 0;
     for (let i = 0; i < 5; i++) {
       await advance(0.3);
@@ -39,7 +39,7 @@ export const CLOCK_CASES: readonly Case<ClockBench>[] = [
   clockCase('wall time counts from 1970 in milliseconds', async ({ clock }) => {
     expect(clock.wallMs() > 1_500_000_000_000 && clock.wallMs() < 10_000_000_000_000, `wall time ${clock.wallMs()}`);
   }),
-  clockCase('lag shows a long synchronous step, and goes away', async ({ clock, advance, block }) => {
+  clockCase('lagMs rises after the event loop was blocked, and then falls again', async ({ clock, advance, block }) => {
     expect(clock.lagMs() >= 0, 'lag is never negative');
     let seenMs = 0;
     clock.setTimer(1, () => {
@@ -105,12 +105,12 @@ export const CLOCK_CASES: readonly Case<ClockBench>[] = [
     await advance(2);
     expectEqual(calls, 0, 'calls');
   }),
-  clockCase('a delay that is no delay is a bug of the caller', async ({ clock }) => {
+  clockCase('a negative, NaN or infinite delay throws InvariantError', async ({ clock }) => {
     for (const ms of [-1, Number.NaN, Number.POSITIVE_INFINITY]) {
       expectThrows(InvariantError, () => clock.setTimer(ms, () => {}), `delay ${ms}`);
     }
   }),
-  clockCase('a turn end comes once, after the turn and its promises, in order', async ({ clock, advance }) => {
+  clockCase('onTurnEnd callbacks run once, in order, after the current event and its promises', async ({ clock, advance }) => {
     const log: string[] = [];
     clock.setTimer(1, () => {
       clock.onTurnEnd(() => log.push('end 1'));
@@ -121,14 +121,14 @@ export const CLOCK_CASES: readonly Case<ClockBench>[] = [
     await advance(10);
     expectList(log, ['event', 'promise', 'end 1', 'end 2'], 'order');
   }),
-  clockCase('a turn end comes although no event follows, before later timers', async ({ clock, advance }) => {
+  clockCase('an onTurnEnd callback runs without a further event, before later timers', async ({ clock, advance }) => {
     const log: string[] = [];
     clock.setTimer(5, () => log.push('timer'));
     clock.onTurnEnd(() => log.push('end'));
     await advance(20);
     expectList(log, ['end', 'timer'], 'order');
   }),
-  clockCase('a turn end registered during one belongs to the next turn', async ({ clock, advance }) => {
+  clockCase('an onTurnEnd callback registered by another runs in the next turn', async ({ clock, advance }) => {
     const log: string[] = [];
     const again = (): void => {
       log.push('first');
@@ -139,7 +139,7 @@ export const CLOCK_CASES: readonly Case<ClockBench>[] = [
     await advance(5);
     expectList(log, ['first', 'between', 'second'], 'order');
   }),
-  clockCase('turn ends go on over a thousand turns', async ({ clock, advance }) => {
+  clockCase('a chain of 1,000 onTurnEnd callbacks runs to completion', async ({ clock, advance }) => {
     let turns = 0;
     const next = (): void => {
       if (++turns < 1000) clock.onTurnEnd(next);
@@ -148,7 +148,7 @@ export const CLOCK_CASES: readonly Case<ClockBench>[] = [
     for (let tries = 0; tries < 100 && turns < 1000; tries++) await advance(5);
     expectEqual(turns, 1000, 'turns');
   }),
-  clockCase('an error of a timer escapes; other timers go on', async ({ clock, advance, escaped }) => {
+  clockCase('an error thrown by a timer is uncaught, and other timers still run', async ({ clock, advance, escaped }) => {
     let others = 0;
     const bug = new SyntaxError('a bug of the owner');
     clock.setTimer(0, () => {
@@ -159,7 +159,7 @@ export const CLOCK_CASES: readonly Case<ClockBench>[] = [
     await advance(5);
     expectEqual(others, 1, 'calls of the other timer');
   }),
-  clockCase('an error of a turn end escapes; the other turn ends go on', async ({ clock, advance, escaped }) => {
+  clockCase('an error thrown by an onTurnEnd callback is uncaught, and the others run', async ({ clock, advance, escaped }) => {
     let others = 0;
     const bug = new SyntaxError('a bug of the owner');
     clock.onTurnEnd(() => others++);

@@ -13,12 +13,12 @@ export interface CompressorBench extends Closable {
 const compressorCase = oneCase<CompressorBench>;
 
 export const COMPRESSOR_CASES: readonly Case<CompressorBench>[] = [
-  compressorCase('codec 0 is always there; the list is sound', async ({ compressor }) => {
+  compressorCase('the codec list includes codec 0, and has only known, distinct codecs', async ({ compressor }) => {
     expect(compressor.codecs.includes(0), 'codec 0 is listed');
     expectEqual(new Set(compressor.codecs).size, compressor.codecs.length, 'codecs listed once');
     for (const codec of compressor.codecs) expect([0, 1, 2].includes(codec), `codec ${codec} has a number`);
   }),
-  compressorCase('what goes in comes out', async ({ compressor }) => {
+  compressorCase('decompressing compressed data returns the original bytes', async ({ compressor }) => {
     for (const codec of compressor.codecs) {
       for (const [name, input] of inputs()) {
         const output = compressor.decompress(codec, compressor.compress(codec, input), input.length);
@@ -26,7 +26,7 @@ export const COMPRESSOR_CASES: readonly Case<CompressorBench>[] = [
       }
     }
   }),
-  compressorCase('what repeats becomes smaller, what does not hardly grows', async ({ compressor }) => {
+  compressorCase('repetitive data shrinks, and random data grows by at most about 1 %', async ({ compressor }) => {
     for (const codec of compressor.codecs) {
       const repeated = compressor.compress(codec, repeat('key:0123456789 ', 65536)).length;
       if (codec !== 0) expect(repeated < 65536 / 8, `codec ${codec}: 64 KiB of repetition became ${repeated}`);
@@ -34,7 +34,7 @@ export const COMPRESSOR_CASES: readonly Case<CompressorBench>[] = [
       expect(grown <= 65536 * 1.01 + 64, `codec ${codec}: 64 KiB of noise became ${grown}`);
     }
   }),
-  compressorCase('arrays are fresh: nothing shows through', async ({ compressor }) => {
+  compressorCase('results share no memory with the inputs or with later results', async ({ compressor }) => {
     for (const codec of compressor.codecs) {
       const input = repeat('abcdefgh', 1000);
       const packed = compressor.compress(codec, input);
@@ -47,7 +47,7 @@ export const COMPRESSOR_CASES: readonly Case<CompressorBench>[] = [
       expectBytes(compressor.decompress(codec, copy, 1000), output, `codec ${codec}: the packed bytes`);
     }
   }),
-  compressorCase('an array that is part of a buffer is read where it lies', async ({ compressor }) => {
+  compressorCase('an input that is a view into a larger buffer is read at its offset', async ({ compressor }) => {
     for (const codec of compressor.codecs) {
       const arena = repeat('0123456789', 3000);
       const packed = compressor.compress(codec, arena.subarray(1001, 2002));
@@ -64,7 +64,7 @@ export const COMPRESSOR_CASES: readonly Case<CompressorBench>[] = [
       expectThrows(CompressorError, () => compressor.decompress(codec, noise(10), 10), `decompress with ${number}`);
     }
   }),
-  compressorCase('a size that does not agree is a CompressorError', async ({ compressor }) => {
+  compressorCase('a wrong uncompressed size is a CompressorError', async ({ compressor }) => {
     for (const codec of compressor.codecs) {
       for (const [name, input] of inputs()) {
         const packed = compressor.compress(codec, input);
@@ -76,13 +76,13 @@ export const COMPRESSOR_CASES: readonly Case<CompressorBench>[] = [
       }
     }
   }),
-  compressorCase('a bomb bursts at its stated size', async ({ compressor }) => {
+  compressorCase('data that expands beyond its stated size is a CompressorError', async ({ compressor }) => {
     for (const codec of compressor.codecs) {
       const packed = compressor.compress(codec, new Uint8Array(8 << 20));
       expectThrows(CompressorError, () => compressor.decompress(codec, packed, 100), `codec ${codec}`);
     }
   }),
-  compressorCase('input cut at every length is a CompressorError', async ({ compressor }) => {
+  compressorCase('input truncated at any length is a CompressorError', async ({ compressor }) => {
     for (const codec of compressor.codecs) {
       const packed = compressor.compress(codec, mixed());
       for (let length = 0; length < packed.length; length++) {
@@ -91,7 +91,7 @@ export const COMPRESSOR_CASES: readonly Case<CompressorBench>[] = [
       }
     }
   }),
-  compressorCase('bytes behind the end are a CompressorError', async ({ compressor }) => {
+  compressorCase('trailing bytes after the compressed data are a CompressorError', async ({ compressor }) => {
     for (const codec of compressor.codecs) {
       const packed = compressor.compress(codec, mixed());
       const longer = new Uint8Array(packed.length + 3);
@@ -100,7 +100,7 @@ export const COMPRESSOR_CASES: readonly Case<CompressorBench>[] = [
     }
   }),
   compressorCase(
-    'any flipped bit gives the stated size or a CompressorError, and nothing worse',
+    'input with a flipped bit yields the stated size or a CompressorError',
     async ({ compressor }) => {
       for (const codec of compressor.codecs) {
         const packed = compressor.compress(codec, mixed());
@@ -112,7 +112,7 @@ export const COMPRESSOR_CASES: readonly Case<CompressorBench>[] = [
       }
     },
   ),
-  compressorCase('noise gives the stated size or a CompressorError, and nothing worse', async ({ compressor }) => {
+  compressorCase('random input yields the stated size or a CompressorError', async ({ compressor }) => {
     for (const codec of compressor.codecs) {
       for (let seed = 1; seed <= 300; seed++) checkDamaged(compressor, codec, noise(1 + (seed % 90), seed), 64);
     }

@@ -6,7 +6,7 @@ import { type DiskBench, diskCase, readAll, writeAll, writeAllLater } from './di
 import { type Case, expect, expectBytes, expectEqual, noise } from './suite.ts';
 
 export const ASYNC_FILE_CASES: readonly Case<DiskBench>[] = [
-  diskCase('twins see the same bytes', async (bench) => {
+  diskCase("synchronous and asynchronous calls see each other's writes", async (bench) => {
     const file = bench.disk.create('a');
     await writeAllLater(bench, file, noise(3000), 0);
     expectBytes(readAll(file), noise(3000), 'written later, read now');
@@ -19,7 +19,7 @@ export const ASYNC_FILE_CASES: readonly Case<DiskBench>[] = [
     await bench.settle(file.syncLater());
     expectBytes(readAll(file), wanted, 'after a sync');
   }),
-  diskCase('a later read is short at the end of the file only', async ({ disk, settle }) => {
+  diskCase('readLater returns fewer bytes than requested only at the end of the file', async ({ disk, settle }) => {
     const file = disk.create('a');
     writeAll(file, noise(100), 0);
     const into = new Uint8Array(200).fill(0xcc);
@@ -28,7 +28,7 @@ export const ASYNC_FILE_CASES: readonly Case<DiskBench>[] = [
     expectBytes(into.slice(0, 10), new Uint8Array(10).fill(0xcc), 'before the range');
     expectEqual(await settle(file.readLater(into, 0, 10, 100)), 0, 'behind the end');
   }),
-  diskCase('later calls at once all land, whatever their order', async (bench) => {
+  diskCase('concurrent asynchronous writes, syncs and reads all complete correctly', async (bench) => {
     const file = bench.disk.create('a');
     const works: Promise<void>[] = [];
     for (let i = 0; i < 40; i++) works.push(continueLater(file, noise(700, i + 1), i * 700));
@@ -44,7 +44,7 @@ export const ASYNC_FILE_CASES: readonly Case<DiskBench>[] = [
     });
     await bench.settle(Promise.all(reads));
   }),
-  diskCase('a MiB goes in and out later', async (bench) => {
+  diskCase('1 MiB written asynchronously is read back intact', async (bench) => {
     const file = bench.disk.create('a');
     await writeAllLater(bench, file, noise(1 << 20), 0);
     await bench.settle(file.syncLater());
@@ -52,7 +52,7 @@ export const ASYNC_FILE_CASES: readonly Case<DiskBench>[] = [
     expectEqual(await bench.settle(file.readLater(into, 0, 1 << 20, 0)), 1 << 20, 'bytes read');
     expectBytes(into, noise(1 << 20), 'the bytes');
   }),
-  diskCase('a file that is closed while a later call is under way ends it first', async ({ disk, settle }) => {
+  diskCase('closing a file lets its pending asynchronous calls complete', async ({ disk, settle }) => {
     const file = disk.create('a');
     writeAll(file, noise(5000), 0);
     const into = new Uint8Array(5000);
@@ -61,7 +61,7 @@ export const ASYNC_FILE_CASES: readonly Case<DiskBench>[] = [
     expectEqual((await settle(Promise.all(works)))[1], 5000, 'bytes read');
     expectBytes(into, noise(5000), 'the bytes');
   }),
-  diskCase('no later call settles before it returns', async ({ disk, settle }) => {
+  diskCase('syncLater does not settle synchronously', async ({ disk, settle }) => {
     const file = disk.create('a');
     let settled = false;
     const work = file.syncLater().then(() => {
@@ -71,7 +71,7 @@ export const ASYNC_FILE_CASES: readonly Case<DiskBench>[] = [
     await settle(work);
     expect(settled, 'settled in the end');
   }),
-  diskCase('a buffer is not kept once its promise has settled', async (bench) => {
+  diskCase('changing a buffer after writeLater has settled does not change the file', async (bench) => {
     const file = bench.disk.create('a');
     const buffer = noise(5000);
     await writeAllLater(bench, file, buffer, 0);

@@ -12,7 +12,7 @@ export const FILE_CASES: readonly Case<DiskBench>[] = [
     expectEqual(file.readNow(new Uint8Array(10), 0, 10, 0), 0, 'bytes read');
     expectEqual(disk.open('d/a').path, 'd/a', 'path of the opened file');
   }),
-  diskCase('what is written is read, also through another handle', async ({ disk }) => {
+  diskCase('written bytes can be read through the same handle and through another', async ({ disk }) => {
     const file = disk.create('a');
     writeAll(file, noise(1000), 0);
     expectBytes(readAll(file), noise(1000), 'through the same');
@@ -28,7 +28,7 @@ export const FILE_CASES: readonly Case<DiskBench>[] = [
     file.close();
     expectEqual(disk.open('a').sizeBytes(), 0, 'size');
   }),
-  diskCase('a read is short at the end of the file only', async ({ disk }) => {
+  diskCase('a read returns fewer bytes than requested only at the end of the file', async ({ disk }) => {
     const file = disk.create('a');
     writeAll(file, noise(100), 0);
     const into = new Uint8Array(200);
@@ -38,7 +38,7 @@ export const FILE_CASES: readonly Case<DiskBench>[] = [
     expectEqual(file.readNow(into, 0, 10, 100), 0, 'behind the end');
     expectEqual(file.readNow(into, 0, 10, 5000), 0, 'far behind the end');
   }),
-  diskCase('a read touches its range of the buffer and no more', async ({ disk }) => {
+  diskCase('a read fills only the given range of the buffer', async ({ disk }) => {
     const file = disk.create('a');
     writeAll(file, noise(100), 0);
     const into = new Uint8Array(50).fill(0xcc);
@@ -47,7 +47,7 @@ export const FILE_CASES: readonly Case<DiskBench>[] = [
     expectBytes(into.slice(0, 10), new Uint8Array(10).fill(0xcc), 'before it');
     expectBytes(into.slice(30), new Uint8Array(20).fill(0xcc), 'behind it');
   }),
-  diskCase('a write takes its range of the buffer and no more', async ({ disk }) => {
+  diskCase('a write uses only the given range of the buffer', async ({ disk }) => {
     const file = disk.create('a');
     const arena = noise(300);
     const view = arena.subarray(100, 200);
@@ -55,7 +55,7 @@ export const FILE_CASES: readonly Case<DiskBench>[] = [
     while (done < 50) done += file.writeNow(view, 25 + done, 50 - done, done);
     expectBytes(readAll(file), noise(300).subarray(125, 175), 'the file');
   }),
-  diskCase('overwriting changes its range and no more', async ({ disk }) => {
+  diskCase('overwriting part of a file leaves the rest unchanged', async ({ disk }) => {
     const file = disk.create('a');
     writeAll(file, noise(5000), 0);
     writeAll(file, noise(1000, 2), 700);
@@ -63,7 +63,7 @@ export const FILE_CASES: readonly Case<DiskBench>[] = [
     wanted.set(noise(1000, 2), 700);
     expectBytes(readAll(file), wanted, 'the file');
   }),
-  diskCase('a write behind the end leaves zeros between', async ({ disk }) => {
+  diskCase('a write beyond the end of the file fills the gap with zeros', async ({ disk }) => {
     const file = disk.create('a');
     writeAll(file, noise(10), 0);
     writeAll(file, noise(10, 2), 10_000);
@@ -72,7 +72,7 @@ export const FILE_CASES: readonly Case<DiskBench>[] = [
     wanted.set(noise(10, 2), 10_000);
     expectBytes(readAll(file), wanted, 'the file');
   }),
-  diskCase('truncate cuts, and what was cut stays gone', async ({ disk }) => {
+  diskCase('truncated bytes read as zeros when the file grows again', async ({ disk }) => {
     const file = disk.create('a');
     writeAll(file, noise(10_000), 0);
     file.truncate(700);
@@ -86,7 +86,7 @@ export const FILE_CASES: readonly Case<DiskBench>[] = [
     writeAll(file, noise(5), 600);
     expectBytes(readAll(file).subarray(0, 600), new Uint8Array(600), 'zeros below a later write');
   }),
-  diskCase('a MiB goes in and out', async ({ disk }) => {
+  diskCase('1 MiB written to a file is read back intact', async ({ disk }) => {
     const file = disk.create('a');
     writeAll(file, noise(1 << 20), 3);
     file.syncNow();
@@ -94,7 +94,7 @@ export const FILE_CASES: readonly Case<DiskBench>[] = [
     expectEqual(bytes.length, (1 << 20) + 3, 'size');
     expectBytes(bytes.subarray(3), noise(1 << 20), 'the bytes');
   }),
-  diskCase('many small writes make one file', async ({ disk }) => {
+  diskCase('300 small consecutive writes are all read back', async ({ disk }) => {
     const file = disk.create('a');
     for (let i = 0; i < 300; i++) {
       writeAll(file, noise(37, i + 1), i * 37);
@@ -103,7 +103,7 @@ export const FILE_CASES: readonly Case<DiskBench>[] = [
     const bytes = readAll(file);
     for (let i = 0; i < 300; i++) expectBytes(bytes.subarray(i * 37, i * 37 + 37), noise(37, i + 1), `write ${i}`);
   }),
-  diskCase('a buffer is not kept: changing it later changes no file', async ({ disk }) => {
+  diskCase('changing a buffer after a read or write does not change the file', async ({ disk }) => {
     const file = disk.create('a');
     const buffer = noise(5000);
     writeAll(file, buffer, 0);
@@ -114,14 +114,14 @@ export const FILE_CASES: readonly Case<DiskBench>[] = [
     into.fill(0xdd);
     expectBytes(readAll(file), noise(5000), 'after changing the read buffer');
   }),
-  diskCase('a renamed file keeps its open handle', async ({ disk }) => {
+  diskCase('an open handle still works after its file is renamed', async ({ disk }) => {
     const file = disk.create('a');
     disk.rename('a', 'b');
     writeAll(file, noise(10), 0);
     file.syncNow();
     expectBytes(readAll(disk.open('b')), noise(10), 'the file under its new name');
   }),
-  diskCase('use after close, and ranges that are none, are bugs of the caller', async ({ disk }) => {
+  diskCase('an invalid range or a call after close throws InvariantError', async ({ disk }) => {
     const file = disk.create('a');
     const buffer = new Uint8Array(10);
     for (const call of [

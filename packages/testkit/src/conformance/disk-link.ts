@@ -11,7 +11,7 @@ export const LINK_CASES: readonly Case<DiskBench>[] = [
     expectBytes(readAll(disk.open('b')), noise(9000), 'under the second');
     expectEqual(disk.open('b').path, 'b', 'path of the file opened under its second name');
   }),
-  diskCase('what is written, cut or synced through one name is seen through the other', async ({ disk }) => {
+  diskCase('writes and truncations through one hard link are visible through the other', async ({ disk }) => {
     const first = disk.create('a');
     writeAll(first, noise(1000), 0);
     disk.link('a', 'b');
@@ -24,7 +24,7 @@ export const LINK_CASES: readonly Case<DiskBench>[] = [
     first.truncate(505);
     expectBytes(readAll(disk.open('b')), wanted.subarray(0, 505), 'cut through the first, read through the second');
   }),
-  diskCase('an open file knows how many names it has', async ({ disk }) => {
+  diskCase('nameCount returns the current number of hard links to an open file', async ({ disk }) => {
     const file = disk.create('a');
     expectEqual(file.nameCount(), 1, 'names of a new file');
     disk.link('a', 'b');
@@ -38,7 +38,7 @@ export const LINK_CASES: readonly Case<DiskBench>[] = [
     disk.rename('new', 'c');
     expectEqual(file.nameCount(), 0, 'names after the last one was taken by another file');
   }),
-  diskCase('removing either name leaves the other', async ({ disk }) => {
+  diskCase('removing either of two hard links leaves the other readable', async ({ disk }) => {
     for (const [removed, left] of [
       ['a', 'b'],
       ['b', 'a'],
@@ -53,7 +53,7 @@ export const LINK_CASES: readonly Case<DiskBench>[] = [
       expectList(disk.list(''), [], 'names after the last one went');
     }
   }),
-  diskCase('a name that is replaced or moved leaves the other alone', async ({ disk }) => {
+  diskCase('replacing or renaming one hard link does not affect the others', async ({ disk }) => {
     writeAll(disk.create('a'), noise(100, 1), 0);
     disk.link('a', 'b');
     disk.link('b', 'c');
@@ -65,7 +65,7 @@ export const LINK_CASES: readonly Case<DiskBench>[] = [
     expectBytes(readAll(disk.open('moved')), noise(100, 1), 'under the name that moved');
     expectBytes(readAll(disk.open('c')), noise(100, 1), 'under the third name');
   }),
-  diskCase('a rename from one name of a file to another does nothing', async ({ disk }) => {
+  diskCase('renaming a hard link onto another link to the same file does nothing', async ({ disk }) => {
     writeAll(disk.create('a'), noise(10), 0);
     disk.link('a', 'b');
     disk.rename('a', 'b');
@@ -73,7 +73,7 @@ export const LINK_CASES: readonly Case<DiskBench>[] = [
     disk.remove('a');
     expectBytes(readAll(disk.open('b')), noise(10), 'the file');
   }),
-  diskCase('link to a name that is there is `exists`, and leaves it alone', async ({ disk }) => {
+  diskCase('link to an existing path fails with `exists`, and leaves that path unchanged', async ({ disk }) => {
     disk.makeDirectory('d');
     writeAll(disk.create('a'), noise(10, 1), 0);
     writeAll(disk.create('b'), noise(10, 2), 0);
@@ -84,7 +84,7 @@ export const LINK_CASES: readonly Case<DiskBench>[] = [
     expectList(disk.list(''), ['a', 'b', 'd'], 'names');
     expectBytes(readAll(disk.open('b')), noise(10, 2), 'the file that was there');
   }),
-  diskCase('link of a missing file, or into a missing directory, is `missing`, with the path', async ({ disk }) => {
+  diskCase('link of a missing file or into a missing directory fails with `missing`', async ({ disk }) => {
     disk.create('a').close();
     refused('missing', 'no-file', () => disk.link('no-file', 'b'));
     refused('missing', 'no-file', () => disk.link('no-file', 'a'));
@@ -92,14 +92,14 @@ export const LINK_CASES: readonly Case<DiskBench>[] = [
     refused('missing', 'nowhere/b', () => disk.link('a', 'nowhere/b'));
     expectList(disk.list(''), ['a'], 'names');
   }),
-  diskCase('a directory has one name: link of it is `io`', async ({ disk }) => {
+  diskCase('link of a directory fails with `io`', async ({ disk }) => {
     disk.makeDirectory('d/e');
     refused('io', 'd', () => disk.link('d', 'other'));
     refused('io', '', () => disk.link('', 'other'));
     refused('io', 'd/e', () => disk.link('d/e', 'other'));
     expectList(disk.list(''), ['d'], 'names');
   }),
-  diskCase('link goes into directories below the root, as a checkpoint needs it', async ({ disk }) => {
+  diskCase('link works across nested directories, as checkpoints require', async ({ disk }) => {
     disk.makeDirectory('checkpoints/monday');
     const file = disk.create('table');
     writeAll(file, noise(5000), 0);
@@ -116,7 +116,7 @@ export const LINK_CASES: readonly Case<DiskBench>[] = [
     disk.link('checkpoints/monday/table', 'back');
     expectBytes(readAll(disk.open('back')), noise(5000), 'the file linked back');
   }),
-  diskCase('a file without a name lives on for who holds it open, whichever name he opened', async ({ disk }) => {
+  diskCase('an open file stays usable after all its hard links are removed', async ({ disk }) => {
     writeAll(disk.create('a'), noise(100), 0);
     disk.link('a', 'b');
     const held = disk.open('b');

@@ -5,13 +5,13 @@
  * Durability is not tested, because that requires a crash. These tests cannot crash a real disk, and the simulated disk
  * has its own crash tests.
  *
- * All tests read and write through the helpers in `disk-bench.ts`. After a short write, those helpers write the
+ * All tests read and write through the helpers in `disk-fixture.ts`. After a short write, those helpers write the
  * remaining bytes, as every user of `Disk` must.
  */
 import { InvariantError } from '@torc/base/assert';
 import { ASYNC_FILE_CASES } from './disk-async.ts';
 import { FILE_CASES } from './disk-file.ts';
-import { type DiskBench, diskCase, readAll, refused, refusedWith, writeAll } from './disk-bench.ts';
+import { type DiskBench, diskCase, readAll, refused, refusedWith, writeAll } from './disk-fixture.ts';
 import { LINK_CASES } from './disk-link.ts';
 import { type Case, expect, expectBytes, expectEqual, expectList, expectThrows, noise } from './suite.ts';
 
@@ -19,32 +19,32 @@ const NAME_CASES: readonly Case<DiskBench>[] = [
   diskCase('a fresh disk is empty', async ({ disk }) => {
     expectList(disk.list(''), [], 'names');
   }),
-  diskCase('it says how much room is left, and lets as much be written', async ({ disk }) => {
+  diskCase('freeBytes is positive on a fresh disk, and the free space can be written', async ({ disk }) => {
     const before = disk.freeBytes();
     expect(before > 0, `${before} bytes free on a fresh disk`);
     const file = disk.create('a');
     writeAll(file, noise(Math.min(before, 100_000)), 0);
     expect(disk.freeBytes() >= 0, `${disk.freeBytes()} bytes free`);
   }),
-  diskCase('open of a missing file is `missing`, with the path', async ({ disk }) => {
+  diskCase('open of a missing file fails with `missing` and the path', async ({ disk }) => {
     refused('missing', 'no-file', () => disk.open('no-file'));
     refused('missing', 'no-directory/file', () => disk.open('no-directory/file'));
   }),
-  diskCase('create of an existing file is `exists`, and leaves it alone', async ({ disk }) => {
+  diskCase('create of an existing file fails with `exists`, and leaves it unchanged', async ({ disk }) => {
     writeAll(disk.create('a'), noise(10), 0);
     refused('exists', 'a', () => disk.create('a'));
     expectBytes(readAll(disk.open('a')), noise(10), 'the file');
   }),
-  diskCase('create below a missing directory is `missing`', async ({ disk }) => {
+  diskCase('create in a missing directory fails with `missing`', async ({ disk }) => {
     refused('missing', 'd/a', () => disk.create('d/a'));
     expectList(disk.list(''), [], 'names');
   }),
-  diskCase('create and open where a directory is are refused', async ({ disk }) => {
+  diskCase('create and open fail on the path of a directory', async ({ disk }) => {
     disk.makeDirectory('d');
     refused('exists', 'd', () => disk.create('d'));
     refused('io', 'd', () => disk.open('d'));
   }),
-  diskCase('a file in place of a directory is refused', async ({ disk }) => {
+  diskCase('list and makeDirectory fail on the path of a file', async ({ disk }) => {
     disk.create('f').close();
     refused('io', 'f', () => disk.list('f'));
     refused('exists', 'f', () => disk.makeDirectory('f'));
@@ -58,7 +58,7 @@ const NAME_CASES: readonly Case<DiskBench>[] = [
     expectList(disk.list('dir'), ['deep', 'x'], 'a directory');
     expectList(disk.list('dir/deep'), [], 'an empty directory');
   }),
-  diskCase('list names directories like files, in the root and below', async ({ disk }) => {
+  diskCase('list includes subdirectories as well as files, at every depth', async ({ disk }) => {
     disk.makeDirectory('b/z/deep');
     disk.create('a').close();
     disk.create('c').close();
@@ -85,16 +85,16 @@ const NAME_CASES: readonly Case<DiskBench>[] = [
     expectList(disk.list('d'), ['one', 'two'], 'the directories');
     expectList(disk.list('d/two'), [], 'the names after the removal');
   }),
-  diskCase('list of a missing directory is `missing`', async ({ disk }) => {
+  diskCase('list of a missing directory fails with `missing`', async ({ disk }) => {
     refused('missing', 'nowhere', () => disk.list('nowhere'));
   }),
-  diskCase('list does not mistake a common beginning for a directory', async ({ disk }) => {
+  diskCase('list of `log` does not include the files of `log2`', async ({ disk }) => {
     disk.makeDirectory('log');
     disk.makeDirectory('log2');
     disk.create('log2/a').close();
     expectList(disk.list('log'), [], 'log');
   }),
-  diskCase('makeDirectory makes parents; existing is fine', async ({ disk }) => {
+  diskCase('makeDirectory creates parents, and succeeds if the directory exists', async ({ disk }) => {
     disk.makeDirectory('a/b/c');
     disk.create('a/b/c/f').close();
     disk.makeDirectory('a/b/c');
@@ -102,14 +102,14 @@ const NAME_CASES: readonly Case<DiskBench>[] = [
     expectList(disk.list('a/b/c'), ['f'], 'the deepest');
     expectList(disk.list('a'), ['b'], 'the first');
   }),
-  diskCase('rename moves a file and replaces another', async ({ disk }) => {
+  diskCase('rename replaces an existing file at the destination', async ({ disk }) => {
     writeAll(disk.create('new'), noise(100, 1), 0);
     writeAll(disk.create('old'), noise(9000, 2), 0);
     disk.rename('new', 'old');
     expectList(disk.list(''), ['old'], 'names');
     expectBytes(readAll(disk.open('old')), noise(100, 1), 'the file');
   }),
-  diskCase('rename moves between directories, and onto itself', async ({ disk }) => {
+  diskCase('rename works across directories, and onto the same path', async ({ disk }) => {
     disk.makeDirectory('a');
     disk.makeDirectory('b');
     writeAll(disk.create('a/f'), noise(10), 0);
@@ -119,7 +119,7 @@ const NAME_CASES: readonly Case<DiskBench>[] = [
     expectBytes(readAll(disk.open('b/g')), noise(10), 'the file');
   }),
   diskCase(
-    'rename of a missing file, or to a missing directory, is `missing` and changes nothing',
+    'rename of a missing file or into a missing directory fails with `missing`',
     async ({ disk }) => {
       writeAll(disk.create('to'), noise(10), 0);
       refused('missing', 'from', () => disk.rename('from', 'to'));
@@ -128,7 +128,7 @@ const NAME_CASES: readonly Case<DiskBench>[] = [
       expectBytes(readAll(disk.open('to')), noise(10), 'the file');
     },
   ),
-  diskCase('remove removes; of a missing file it is `missing`', async ({ disk }) => {
+  diskCase('remove deletes a file, and fails with `missing` if there is none', async ({ disk }) => {
     disk.create('a').close();
     disk.remove('a');
     expectList(disk.list(''), [], 'names');
@@ -136,7 +136,7 @@ const NAME_CASES: readonly Case<DiskBench>[] = [
     refused('missing', 'a', () => disk.remove('a'));
     expectEqual(disk.create('a').sizeBytes(), 0, 'size of a new file of that name');
   }),
-  diskCase('a removed or replaced file lives on for who holds it open', async ({ disk }) => {
+  diskCase('an open file stays readable after it is removed or replaced', async ({ disk }) => {
     const removed = disk.create('a');
     writeAll(removed, noise(100, 1), 0);
     disk.remove('a');
@@ -148,14 +148,14 @@ const NAME_CASES: readonly Case<DiskBench>[] = [
     expectBytes(readAll(replaced), noise(100, 2), 'the replaced file');
     expectBytes(readAll(disk.open('a')), noise(100, 3), 'the new file');
   }),
-  diskCase('syncDirectory of what exists succeeds, of what does not is `missing`', async ({ disk }) => {
+  diskCase('syncDirectory succeeds on a directory, and fails on a missing one', async ({ disk }) => {
     disk.makeDirectory('d');
     disk.create('d/a').close();
     disk.syncDirectory('');
     disk.syncDirectory('d');
     refused('missing', 'nowhere', () => disk.syncDirectory('nowhere'));
   }),
-  diskCase('syncDirectoryLater does the same, and settles after it returned', async ({ disk, settle }) => {
+  diskCase('syncDirectoryLater settles asynchronously, and rejects a missing directory', async ({ disk, settle }) => {
     disk.makeDirectory('d');
     disk.create('d/a').close();
     let settled = false;
@@ -177,7 +177,7 @@ const NAME_CASES: readonly Case<DiskBench>[] = [
       throw refusal;
     });
   }),
-  diskCase('a path that is absolute, climbs or is not plain is a bug of the caller', async ({ disk }) => {
+  diskCase('an absolute, non-normalized or NUL-containing path throws InvariantError', async ({ disk }) => {
     disk.create('kept').close();
     disk.makeDirectory('d');
     for (const path of ['../x', 'd/../../x', 'd/..', '..', '/x', 'd//x', './x', 'd/', 'a\0b']) {

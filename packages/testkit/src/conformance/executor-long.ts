@@ -12,7 +12,7 @@ import { type Case, expect, expectBytes, expectEqual } from './suite.ts';
 const [BEGUN, GO, DONE, SPARE] = [0, 1, 2, 3] as const;
 
 export const LONG_JOB_CASES: readonly Case<ExecutorBench>[] = [
-  executorCase('jobs that wait hold up no other, however many they are', async ({ executor, settle }) => {
+  executorCase('several waiting jobs do not block other jobs', async ({ executor, settle }) => {
     const control = new SharedArrayBuffer(16);
     const waiting = Array.from({ length: 6 }, () => executor.run('relay', Uint8Array.of(BEGUN, GO, DONE), [control]));
     await settle(executor.run('relay', Uint8Array.of(SPARE, BEGUN, SPARE), [control]));
@@ -23,7 +23,7 @@ export const LONG_JOB_CASES: readonly Case<ExecutorBench>[] = [
       expectBytes(output, Uint8Array.of(BEGUN, GO, DONE), 'the answer of one that waited');
     }
   }),
-  executorCase('two long jobs take turns, and neither harms the other', async ({ executor, settle }) => {
+  executorCase('two long jobs can interleave, and both return the right result', async ({ executor, settle }) => {
     const rounds = 12;
     const [turn, page] = [new SharedArrayBuffer(4), new SharedArrayBuffer(rounds * 2)];
     const works = [0, 1].map((me) => executor.run('takeTurns', Uint8Array.of(me, rounds), [turn, page]));
@@ -35,7 +35,7 @@ export const LONG_JOB_CASES: readonly Case<ExecutorBench>[] = [
     const wanted = Uint8Array.from({ length: rounds * 2 }, (_, i) => (i % 2) + 1);
     expectBytes(new Uint8Array(page).slice(), wanted, 'what both wrote');
   }),
-  executorCase('close waits for a job that stands in the middle', async ({ executor, settle }) => {
+  executorCase('close waits for a job that is suspended midway', async ({ executor, settle }) => {
     const control = new SharedArrayBuffer(16);
     const words = new Int32Array(control);
     let answered = false;
@@ -54,7 +54,7 @@ export const LONG_JOB_CASES: readonly Case<ExecutorBench>[] = [
     await settle(work);
     expect(answered, 'the job was not answered');
   }),
-  executorCase('a long job that fails at last leaves another that waits alone', async ({ executor, settle }) => {
+  executorCase('a job that fails does not affect another job that is waiting', async ({ executor, settle }) => {
     const control = new SharedArrayBuffer(16);
     const work = executor.run('relay', Uint8Array.of(BEGUN, GO, DONE), [control]);
     await settle(executor.run('throwLater', new Uint8Array(0)).then(expectNothing, ignore));

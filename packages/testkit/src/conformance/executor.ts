@@ -9,28 +9,28 @@ import { LONG_JOB_CASES } from './executor-long.ts';
 import { type Case, expect, expectBytes, expectEqual, expectRejects, noise } from './suite.ts';
 
 const SHORT_JOB_CASES: readonly Case<ExecutorBench>[] = [
-  executorCase('a job answers', async ({ executor, settle }) => {
+  executorCase('run resolves to the output of the job', async ({ executor, settle }) => {
     expectBytes(await settle(executor.run('reverse', Uint8Array.of(1, 2, 3))), Uint8Array.of(3, 2, 1), 'reverse');
     expectBytes(await settle(executor.run('sum', Uint8Array.of(1, 2, 3))), Uint8Array.of(6), 'sum');
   }),
-  executorCase('empty and large inputs come back whole', async ({ executor, settle }) => {
+  executorCase('empty and large inputs are echoed intact', async ({ executor, settle }) => {
     for (const length of [0, 1, 65536, 1 << 20]) {
       expectBytes(await settle(executor.run('echo', noise(length))), noise(length), `${length} bytes`);
     }
   }),
-  executorCase('an input that is part of a buffer leaves its neighbours alone', async ({ executor, settle }) => {
+  executorCase('passing a view as input leaves the rest of its buffer intact', async ({ executor, settle }) => {
     const arena = noise(4096);
     expectBytes(await settle(executor.run('echo', arena.subarray(100, 200))), noise(4096).subarray(100, 200), 'part');
     expectBytes(arena.subarray(0, 100), noise(4096).subarray(0, 100), 'bytes before');
     expectBytes(arena.subarray(200), noise(4096).subarray(200), 'bytes behind');
   }),
-  executorCase("the result is the caller's own", async ({ executor, settle }) => {
+  executorCase("a result does not change when a later job overwrites the worker's array", async ({ executor, settle }) => {
     const result = await settle(executor.run('keep', noise(100)));
     await settle(executor.run('scribbleOnKept', new Uint8Array(0)));
     expectBytes(result, noise(100), 'the result after the job scribbled');
     result.fill(1);
   }),
-  executorCase('shared memory is seen by both sides', async ({ executor, settle }) => {
+  executorCase('writes to shared buffers are visible to both the caller and the job', async ({ executor, settle }) => {
     const shared = [64, 4096, 20, 1 << 20].map((sizeBytes) => new SharedArrayBuffer(sizeBytes));
     const views = shared.map((buffer) => new Uint8Array(buffer));
     views.forEach((view, place) => {
@@ -42,7 +42,7 @@ const SHORT_JOB_CASES: readonly Case<ExecutorBench>[] = [
       expectBytes(view.slice(0, 11), Uint8Array.of(...noise(10), place), `seen by the caller in buffer ${place}`);
     });
   }),
-  executorCase('nothing shared is no buffer, and one buffer may be shared twice', async ({ executor, settle }) => {
+  executorCase('a job may get no shared buffers, or the same buffer twice', async ({ executor, settle }) => {
     expectEqual((await settle(executor.run('markShared', noise(1)))).length, 0, 'buffers, with no list');
     expectEqual((await settle(executor.run('markShared', noise(1), []))).length, 0, 'buffers, with an empty list');
     const shared = new SharedArrayBuffer(8);
@@ -50,7 +50,7 @@ const SHORT_JOB_CASES: readonly Case<ExecutorBench>[] = [
     const works = [1, 2].map(() => executor.run('markShared', noise(1), [shared, shared]));
     for (const seen of await settle(Promise.all(works))) expectBytes(seen, Uint8Array.of(5, 5), 'seen by the job');
   }),
-  executorCase('the list of what is shared is read at once', async ({ executor, settle }) => {
+  executorCase('changing the list of shared buffers after run does not affect the job', async ({ executor, settle }) => {
     const list = [new SharedArrayBuffer(8)];
     const work = executor.run('markShared', noise(1), list);
     list.push(new SharedArrayBuffer(8));
@@ -58,20 +58,20 @@ const SHORT_JOB_CASES: readonly Case<ExecutorBench>[] = [
     list.shift();
     expectEqual((await settle(work)).length, 1, 'buffers that the job saw');
   }),
-  executorCase('jobs run beside each other, each with its own answer', async ({ executor, settle }) => {
+  executorCase('each of 50 concurrent jobs resolves to its own result', async ({ executor, settle }) => {
     const works = Array.from({ length: 50 }, (_, i) => executor.run(i % 2 === 0 ? 'echo' : 'spin', Uint8Array.of(i)));
     const results = await settle(Promise.all(works));
     results.forEach((result, i) => {
       expectEqual(result[0], i, `answer ${i}`);
     });
   }),
-  executorCase('an unknown kind is an ExecutorError that names it', async ({ executor, settle }) => {
+  executorCase('an unknown job kind rejects with an ExecutorError that names it', async ({ executor, settle }) => {
     for (const kind of ['nothing', '', '__proto__', 'toString']) {
       const error = await expectRejects(ExecutorError, () => settle(executor.run(kind, noise(1))), `kind "${kind}"`);
       expect(error.message.includes(kind), `message: ${error.message}`);
     }
   }),
-  executorCase('a job that throws rejects with its message, and others go on', async ({ executor, settle }) => {
+  executorCase('a job that throws rejects with its message, and other jobs still run', async ({ executor, settle }) => {
     const good = executor.run('echo', noise(5));
     for (const kind of ['throwNow', 'throwLater']) {
       const error = await expectRejects(ExecutorError, () => settle(executor.run(kind, noise(1))), kind);
@@ -80,7 +80,7 @@ const SHORT_JOB_CASES: readonly Case<ExecutorBench>[] = [
     expectBytes(await settle(good), noise(5), 'the job before');
     expectBytes(await settle(executor.run('echo', noise(6))), noise(6), 'the job after');
   }),
-  executorCase('a DiskError of a job arrives as what it was, with its facts', async ({ executor, settle }) => {
+  executorCase('a DiskError thrown by a job keeps its class and fields', async ({ executor, settle }) => {
     for (const [place, code] of DISK_ERROR_CODES.entries()) {
       const run = (): Promise<unknown> => settle(executor.run('throwDiskError', Uint8Array.of(place)));
       const error = await expectRejects(DiskError, run, code);
@@ -91,7 +91,7 @@ const SHORT_JOB_CASES: readonly Case<ExecutorBench>[] = [
     }
     expectBytes(await settle(executor.run('echo', noise(6))), noise(6), 'the job after');
   }),
-  executorCase('a DamageError of a job arrives as what it was, with its facts', async ({ executor, settle }) => {
+  executorCase('a DamageError thrown by a job keeps its class and fields', async ({ executor, settle }) => {
     const run = (): Promise<unknown> => settle(executor.run('throwDamageError', noise(1)));
     const error = await expectRejects(DamageError, run, 'damage');
     expectEqual(error.name, 'DamageError', 'name');

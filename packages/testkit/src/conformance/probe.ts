@@ -18,15 +18,15 @@ export interface ProbeBench extends Closable {
 const probeCase = oneCase<ProbeBench>;
 
 export const PROBE_CASES: readonly Case<ProbeBench>[] = [
-  probeCase('reached takes any branch, any number of times', async ({ probe }) => {
+  probeCase('`reached` accepts any branch name, any number of times', async ({ probe }) => {
     for (const branch of ['a', 'a', '', '__proto__', 'a branch with spaces']) probe.reached(branch);
   }),
-  probeCase('planted says yes to what is switched on, and to nothing else, every time', async ({ probe, planted }) => {
+  probeCase('`planted` returns true for exactly the enabled bugs', async ({ probe, planted }) => {
     for (const bug of [...PLANTED_BUGS, ...PLANTED_BUGS]) {
       expectEqual(probe.planted(bug), planted.includes(bug), `planted ${bug}`);
     }
   }),
-  probeCase('cruel answers; in production always no', async ({ probe, production }) => {
+  probeCase('`cruel` returns a boolean, which is always false in production', async ({ probe, production }) => {
     for (let i = 0; i < 100; i++) {
       const answer = probe.cruel('choice');
       expect(typeof answer === 'boolean', 'an answer');

@@ -10,7 +10,7 @@ export interface RandomBench extends Closable {
 const randomCase = oneCase<RandomBench>;
 
 export const RANDOM_CASES: readonly Case<RandomBench>[] = [
-  randomCase('uint32 gives integers of 32 bits, every bit both ways', async ({ random }) => {
+  randomCase('uint32 returns 32-bit integers in which every bit varies', async ({ random }) => {
     let ever = 0;
     let always = -1;
     for (let i = 0; i < 2000; i++) {
@@ -22,12 +22,12 @@ export const RANDOM_CASES: readonly Case<RandomBench>[] = [
     expectEqual(ever >>> 0, 0xffffffff, 'bits ever set');
     expectEqual(always >>> 0, 0, 'bits always set');
   }),
-  randomCase('uint32 does not repeat itself', async ({ random }) => {
+  randomCase('5,000 draws of uint32 have almost no duplicates', async ({ random }) => {
     const seen = new Set(draws(random, 5000));
     // 5,000 draws out of 2^32 are expected to have about 0.003 collisions.
     expect(seen.size >= 4995, `only ${seen.size} different values in 5000 draws`);
   }),
-  randomCase('below stays below, at both ends of its range', async ({ random }) => {
+  randomCase('`below` returns an integer under the limit, for limits from 1 to 2^32', async ({ random }) => {
     for (const limit of [1, 2, 3, 1000, 2 ** 31 + 1, 2 ** 32 - 1, 2 ** 32]) {
       for (let i = 0; i < 50; i++) {
         const drawn = random.below(limit);
@@ -36,13 +36,13 @@ export const RANDOM_CASES: readonly Case<RandomBench>[] = [
     }
     expectEqual(random.below(1), 0, 'below 1');
   }),
-  randomCase('below is even', async ({ random }) => {
+  randomCase('`below` is uniformly distributed', async ({ random }) => {
     const counts = new Array<number>(6).fill(0);
     for (let i = 0; i < 12000; i++) bump(counts, random.below(6));
     // Each count has a mean of 2,000 and a standard deviation of 41. Allow seven deviations either way.
     for (const count of counts) expect(count > 1700 && count < 2300, `uneven: ${counts.join(' ')}`);
   }),
-  randomCase('below has no bias towards small numbers', async ({ random }) => {
+  randomCase('`below` has no modulo bias towards small numbers', async ({ random }) => {
     // This limit exposes modulo bias. If `below` took a 32-bit random number modulo the limit, results in the lowest
     // third of the range would be twice as frequent as those in each of the other thirds.
     const limit = 3 * 2 ** 30;
@@ -50,12 +50,12 @@ export const RANDOM_CASES: readonly Case<RandomBench>[] = [
     for (let i = 0; i < 6000; i++) bump(thirds, Math.floor(random.below(limit) / 2 ** 30));
     for (const count of thirds) expect(count > 1740 && count < 2260, `uneven: ${thirds.join(' ')}`);
   }),
-  randomCase('below refuses a limit outside its range as a bug', async ({ random }) => {
+  randomCase('`below` throws InvariantError for an invalid limit', async ({ random }) => {
     for (const limit of [0, -1, 1.5, 2 ** 32 + 1, Number.NaN]) {
       expectThrows(InvariantError, () => random.below(limit), `limit ${limit}`);
     }
   }),
-  randomCase('fraction is in [0, 1) and even', async ({ random }) => {
+  randomCase('`fraction` is in [0, 1), with a mean near 0.5', async ({ random }) => {
     let sum = 0;
     for (let i = 0; i < 4000; i++) {
       const drawn = random.fraction();
@@ -64,24 +64,24 @@ export const RANDOM_CASES: readonly Case<RandomBench>[] = [
     }
     expect(Math.abs(sum / 4000 - 0.5) < 0.035, `mean ${sum / 4000}`);
   }),
-  randomCase('a fork is the same however many draws the parent has made', async ({ random }) => {
+  randomCase('a fork yields the same numbers however many the parent has drawn', async ({ random }) => {
     const early = draws(random.fork('x'), 20);
     draws(random, 100);
     expectList(draws(random.fork('x'), 20), early, 'the later fork');
   }),
-  randomCase('forks of forks are the same too', async ({ random }) => {
+  randomCase('nested forks with the same labels yield the same numbers', async ({ random }) => {
     const parent = random.fork('x');
     const early = draws(parent.fork('y'), 20);
     draws(parent, 7);
     expectList(draws(random.fork('x').fork('y'), 20), early, 'the same path of labels');
   }),
-  randomCase('a fork does not shift its parent', async ({ random }) => {
+  randomCase('forking does not change the numbers that the parent yields', async ({ random }) => {
     const plain = draws(random.fork('p'), 20);
     const parent = random.fork('p');
     draws(parent.fork('child'), 5);
     expectList(draws(parent, 20), plain, 'draws of a parent that forked');
   }),
-  randomCase('streams of different labels have nothing in common', async ({ random }) => {
+  randomCase('forks with different labels yield different numbers', async ({ random }) => {
     const labels = ['', 'a', 'b', 'ab', 'ba', 'a b', '\0', 'label 1', 'label 2', 'ä', '鍵'];
     const seen = new Set<number>();
     for (const label of labels) for (const word of draws(random.fork(label), 50)) seen.add(word);

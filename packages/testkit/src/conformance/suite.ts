@@ -3,8 +3,8 @@
  * or `Clock`, with one test case per clause of the contract. The simulated and the real implementation must pass the
  * same cases. Suites are plain data, so they work with any test runner.
  *
- * 1. A case receives a function `make`, which creates a test fixture called a bench. A bench holds a fresh
- *    implementation and the means to control it. The case must close the bench.
+ * 1. A case receives a function `make`, which creates a test fixture. A fixture holds a fresh
+ *    implementation and the means to control it. The case must close the fixture.
  * 2. A case fails by throwing `SuiteFailure`. It uses no test runner, timer or file directly.
  */
 export interface Case<Bench> {
@@ -21,7 +21,7 @@ export class SuiteFailure extends Error {
 }
 
 /**
- * Defines a test case that creates one test fixture (`Bench`), runs `body` on it, and closes the fixture even if `body`
+ * Defines a test case that creates one test fixture, runs `body` on it, and closes the fixture even if `body`
  * fails.
  */
 export function oneCase<Bench extends Closable>(name: string, body: (bench: Bench) => Promise<void>): Case<Bench> {

@@ -12,7 +12,7 @@ const MAX_MESSAGES = 200_000;
 const MAX_BYTES = 8 * 1024 * 1024;
 
 export const BOUND_CASES: readonly Case<TransportBench>[] = [
-  transportCase('limits are published, and fit each other', async ({ bench }) => {
+  transportCase("the transport's limits are positive and consistent with each other", async ({ bench }) => {
     const { limits } = bench.open('a').transport;
     for (const [name, limit] of Object.entries(limits)) {
       expect(Number.isFinite(limit) && limit > 0, `${name} is ${String(limit)}`);
@@ -20,7 +20,7 @@ export const BOUND_CASES: readonly Case<TransportBench>[] = [
     expect(limits.highWaterBytes < limits.queueBytes, 'the high-water mark lies below the bound');
     expect(limits.messageBytes + limits.highWaterBytes / 2 < limits.queueBytes, 'any message fits half a queue');
   }),
-  transportCase('a queue that fills is slow, then full, and stays within its bound', async (world) => {
+  transportCase('a filling send queue returns `slow`, then `refused`, and stays within its limit', async (world) => {
     const { a, near, far } = await world.pair();
     const { limits } = a.transport;
     world.bench.hold();
@@ -32,7 +32,7 @@ export const BOUND_CASES: readonly Case<TransportBench>[] = [
     world.bench.release();
     await world.arrive(far, taken, 'what was taken');
   }),
-  transportCase('below the high-water mark `send` answers `sent`, from it on `slow`', async (world) => {
+  transportCase('`send` returns `sent` below the high-water mark, and `slow` at or above it', async (world) => {
     const { a, near } = await world.pair();
     const { highWaterBytes } = a.transport.limits;
     world.bench.hold();
@@ -45,7 +45,7 @@ export const BOUND_CASES: readonly Case<TransportBench>[] = [
       result = near.send(message);
     }
   }),
-  transportCase('`drained` comes once when the queue has gone down, and then there is room', async (world) => {
+  transportCase('`drained` fires once each time that a full queue falls to half the high-water mark', async (world) => {
     const { a, near, far } = await world.pair();
     const { limits } = a.transport;
     let queuedBytes = -1;
@@ -64,7 +64,7 @@ export const BOUND_CASES: readonly Case<TransportBench>[] = [
     await world.arrive(far, rounds, 'what was taken');
     if (world.bench.isCalm) expectEqual(near.drains, 3, 'times that it was drained');
   }),
-  transportCase('after `drained` the longest message is taken', async (world) => {
+  transportCase('after `drained`, a message of the maximum size is accepted', async (world) => {
     const { a, near, far } = await world.pair('bulk');
     const { messageBytes } = a.transport.limits;
     const longest = noise(messageBytes, 3);
@@ -80,7 +80,7 @@ export const BOUND_CASES: readonly Case<TransportBench>[] = [
     expect(result === 'sent' || result === 'slow', `the longest message: ${String(result)}`);
     await world.arrive(far, [...taken, longest], 'all that was taken');
   }),
-  transportCase('who was never slowed down is never drained', async (world) => {
+  transportCase('`drained` does not fire if `send` never returned `slow`', async (world) => {
     const { near, far } = await world.pair();
     const sent = Array.from({ length: 20 }, (_, i) => noise(200, i + 1));
     for (const message of sent) near.send(message);
@@ -88,7 +88,7 @@ export const BOUND_CASES: readonly Case<TransportBench>[] = [
     await world.bench.rest();
     expectEqual(near.drains, 0, 'times that it was drained');
   }),
-  transportCase('empty messages are not free', async (world) => {
+  transportCase("empty messages count towards the send queue's limit", async (world) => {
     const { near } = await world.pair();
     world.bench.hold();
     const nothing = new Uint8Array(0);
@@ -97,7 +97,7 @@ export const BOUND_CASES: readonly Case<TransportBench>[] = [
     expect(count < MAX_MESSAGES, `took ${count} empty messages`);
     expect(near.connection.queuedBytes > 0, 'they count');
   }),
-  transportCase('what waits for a connection to open is bounded, too', async (world) => {
+  transportCase('the send queue is bounded before the connection opens, too', async (world) => {
     const [a, b] = [world.bench.open('a'), world.bench.open('b')];
     const taken = world.listen(b);
     const near = world.dial(a, b.address);
@@ -106,7 +106,7 @@ export const BOUND_CASES: readonly Case<TransportBench>[] = [
     await world.expectSoon(() => taken.length === 1, 'the connection was taken');
     await world.arrive(taken[0] as End, sent, 'what was taken');
   }),
-  transportCase('a full connection holds up no other to the same peer', async (world) => {
+  transportCase('a full send queue does not block another connection to the same peer', async (world) => {
     const { a, b, near, taken } = await world.pair('bulk');
     fill(near, 4000);
     const other = world.dial(a, b.address, 'bulk');
@@ -116,7 +116,7 @@ export const BOUND_CASES: readonly Case<TransportBench>[] = [
     await world.arrive(taken[1] as End, sent, 'its message');
     await takenAll(world, near);
   }),
-  transportCase('the queue is empty in the end, and after the end', async (world) => {
+  transportCase('queuedBytes is 0 once all messages are delivered, and after close', async (world) => {
     const { near, far } = await world.pair();
     const { taken } = fill(near, 1500);
     await world.arrive(far, taken, 'what was taken');

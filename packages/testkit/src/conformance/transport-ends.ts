@@ -6,7 +6,7 @@ import { type Case, expect, expectEqual, noise } from './suite.ts';
 import { type End, expectPrefix, messages, type TransportBench, transportCase } from './transport-bench.ts';
 
 export const END_CASES: readonly Case<TransportBench>[] = [
-  transportCase('close ends both sides, once each', async (world) => {
+  transportCase('close calls `closed` exactly once on each side', async (world) => {
     const { near, far } = await world.pair();
     near.close();
     expectEqual(near.reasons.length, 0, 'closed from within close');
@@ -17,7 +17,7 @@ export const END_CASES: readonly Case<TransportBench>[] = [
     await world.bench.rest();
     expectEqual(near.reasons.length + far.reasons.length, 2, 'ends heard');
   }),
-  transportCase('what was sent before close arrives before the end', async (world) => {
+  transportCase('messages sent before close are delivered before `closed`', async (world) => {
     const { near, far } = await world.pair('bulk');
     const sent = messages(80, 2000);
     for (const message of sent) near.send(message);
@@ -27,7 +27,7 @@ export const END_CASES: readonly Case<TransportBench>[] = [
     await world.expectSoon(() => near.isClosed && far.isClosed, 'both sides ended');
     if (world.bench.isCalm) expectEqual(far.reasons.join(), 'closed', 'the other side’s reason');
   }),
-  transportCase('the side that was taken closes, with messages under way in both directions', async (world) => {
+  transportCase('when the accepting side closes, its messages arrive and it receives no more', async (world) => {
     const { near, far } = await world.pair();
     const [there, back] = [messages(60, 900, 1), messages(60, 900, 2)];
     for (const message of there) near.send(message);
@@ -37,7 +37,7 @@ export const END_CASES: readonly Case<TransportBench>[] = [
     await world.expectSoon(() => near.isClosed && far.isClosed, 'both sides ended');
     expectEqual(far.messages.length, 0, 'messages for the side that closed');
   }),
-  transportCase('both sides close at once', async (world) => {
+  transportCase('when both sides close at once, neither receives further messages', async (world) => {
     const { near, far } = await world.pair();
     for (const message of messages(20)) {
       near.send(message);
@@ -49,7 +49,7 @@ export const END_CASES: readonly Case<TransportBench>[] = [
     expectEqual(`${near.reasons.join()} ${far.reasons.join()}`, 'closed closed', 'reasons');
     expectEqual(near.messages.length + far.messages.length, 0, 'messages after close');
   }),
-  transportCase('close in the middle of `received`: nothing follows but the end', async (world) => {
+  transportCase('after a close inside `received`, no more messages are delivered', async (world) => {
     const { near, far } = await world.pair();
     const sent = messages(50);
     far.hooks = {
@@ -63,7 +63,7 @@ export const END_CASES: readonly Case<TransportBench>[] = [
     expect(far.messages.length <= 5, `heard ${far.messages.length} messages`);
     if (world.bench.isCalm) expectEqual(far.messages.length, 5, 'messages');
   }),
-  transportCase('close in `opened`, and while somebody is asked for a handler', async (world) => {
+  transportCase('closing inside `opened` or the accept callback ends both sides', async (world) => {
     const [a, b] = [world.bench.open('a'), world.bench.open('b')];
     const taken = world.listen(b, (end) => end.close());
     const hasty = world.dial(a, b.address, 'urgent', { opened: () => hasty.close() });
@@ -72,7 +72,7 @@ export const END_CASES: readonly Case<TransportBench>[] = [
     await world.expectSoon(() => taken.length === 2 && taken.every((end) => end.isClosed), 'the taken sides ended');
     expectEqual(taken.map((end) => end.opens).join(), '0,0', '`opened` after a close in accept');
   }),
-  transportCase('close before it is open: only the end is heard', async (world) => {
+  transportCase('closing a connection before it opens calls only `closed`', async (world) => {
     const [a, b] = [world.bench.open('a'), world.bench.open('b')];
     const taken = world.listen(b);
     const near = world.dial(a, b.address);
@@ -87,7 +87,7 @@ export const END_CASES: readonly Case<TransportBench>[] = [
       'messages of a connection given up',
     );
   }),
-  transportCase('close in `closed`, and sending there, do nothing', async (world) => {
+  transportCase('inside `closed`, send is refused and close does nothing', async (world) => {
     const { near, far } = await world.pair();
     const results: string[] = [];
     far.hooks = {
@@ -100,7 +100,7 @@ export const END_CASES: readonly Case<TransportBench>[] = [
     await world.expectSoon(() => far.isClosed && near.isClosed, 'both sides ended');
     expectEqual(results.join(), 'refused', 'a message in `closed`');
   }),
-  transportCase('a break is heard by both sides, and what arrived is a beginning', async (world) => {
+  transportCase('a reset closes both sides, and the received messages are a prefix of those sent', async (world) => {
     const { near, far } = await world.pair('bulk');
     const sent = messages(200, 2000);
     for (const message of sent) near.send(message);
@@ -113,7 +113,7 @@ export const END_CASES: readonly Case<TransportBench>[] = [
     }
     expectEqual(near.send(noise(1)), 'refused', 'a message after the break');
   }),
-  transportCase('a break ends connections that were idle, and a new one can be made', async (world) => {
+  transportCase('a reset closes idle connections, and a new connection then works', async (world) => {
     const { a, b, near, far, taken } = await world.pair();
     world.bench.reset();
     await world.expectSoon(() => near.isClosed && far.isClosed, 'both sides ended');
@@ -124,7 +124,7 @@ export const END_CASES: readonly Case<TransportBench>[] = [
     await world.arrive(taken[1] as End, sent, 'messages on the second');
     expectEqual(near.messages.length + far.messages.length, 0, 'messages on the first');
   }),
-  transportCase('a dial in `closed` makes a new connection', async (world) => {
+  transportCase('connecting from inside `closed` opens a new connection', async (world) => {
     const { a, b, near, taken } = await world.pair();
     const sent = messages(5);
     let again: End | undefined;
@@ -138,7 +138,7 @@ export const END_CASES: readonly Case<TransportBench>[] = [
     await world.expectSoon(() => again !== undefined && taken.length === 2, 'the second was taken');
     await world.arrive(taken[1] as End, sent, 'messages on it');
   }),
-  transportCase('a pause that is short enough loses nothing', async (world) => {
+  transportCase('a network pause shorter than the silence timeout loses no messages', async (world) => {
     const { a, near, far } = await world.pair();
     const sent = messages(100);
     for (const message of sent.slice(0, 50)) near.send(message);
@@ -149,7 +149,7 @@ export const END_CASES: readonly Case<TransportBench>[] = [
     world.bench.release();
     await world.arrive(far, sent, 'what was sent before and during the pause');
   }),
-  transportCase('a peer that falls silent is noticed by both sides, busy or idle', async (world) => {
+  transportCase('both sides time out when the network drops all traffic, whether busy or idle', async (world) => {
     const { a, b, near, far, taken } = await world.pair();
     const idle = world.dial(a, b.address, 'bulk');
     await world.expectSoon(() => idle.opens > 0 && taken.length === 2, 'the second is open');
@@ -162,7 +162,7 @@ export const END_CASES: readonly Case<TransportBench>[] = [
     const again = world.dial(a, b.address);
     await world.expectSoon(() => again.opens > 0, 'a new one opens when there is an answer again');
   }),
-  transportCase('a dial into silence times out', async (world) => {
+  transportCase('a connection attempt times out when the network drops all traffic', async (world) => {
     const [a, b] = [world.bench.open('a'), world.bench.open('b')];
     const taken = world.listen(b);
     world.bench.hold();

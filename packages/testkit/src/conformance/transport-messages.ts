@@ -15,7 +15,7 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
       await world.arrive(far, sent, 'what was sent');
     }),
   ),
-  transportCase('both directions at once, over many turns', async (world) => {
+  transportCase('messages sent in both directions over many turns all arrive in order', async (world) => {
     const { near, far } = await world.pair();
     const [there, back] = [messages(120, 2000, 1), messages(120, 2000, 2)];
     for (let i = 0; i < 120; i++) {
@@ -27,7 +27,7 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
     await world.arrive(near, back, 'what came back');
   }),
   ...(['push', 'close', 'another message'] as const).map((release) =>
-    transportCase(`held messages leave in order with ${release}`, async (world) => {
+    transportCase(`held messages are sent in order when released by ${release}`, async (world) => {
       const { near, far } = await world.pair();
       const sent = messages(5);
       for (const message of sent) near.send(message, release !== 'another message' || message !== sent.at(-1));
@@ -35,13 +35,13 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
       await world.arrive(far, sent, 'what was held');
     }),
   ),
-  transportCase('an empty message is a message', async (world) => {
+  transportCase('empty messages are delivered', async (world) => {
     const { near, far } = await world.pair();
     const sent = [new Uint8Array(0), Uint8Array.of(1), new Uint8Array(0), new Uint8Array(0)];
     for (const message of sent) near.send(message);
     await world.arrive(far, sent, 'empty messages');
   }),
-  transportCase('a message of the longest length arrives, between short ones', async (world) => {
+  transportCase('a message of the maximum size arrives in order between short ones', async (world) => {
     const { a, near, far } = await world.pair('bulk');
     const sent = [noise(3), noise(a.transport.limits.messageBytes, 7), noise(5)];
     for (const message of sent) {
@@ -50,7 +50,7 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
     }
     await world.arrive(far, sent, 'the longest message');
   }),
-  transportCase('a message that is too long is refused, and harms nothing', async (world) => {
+  transportCase('an oversized message is refused, and the connection keeps working', async (world) => {
     const { a, near, far } = await world.pair();
     const sent = messages(3);
     near.send(sent[0] as Uint8Array);
@@ -60,7 +60,7 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
     for (const message of sent.slice(1)) near.send(message);
     await world.arrive(far, sent, 'the others');
   }),
-  transportCase('a range of a buffer is sent, and the buffer is the caller’s again', async (world) => {
+  transportCase('send copies the given range, so the caller may reuse the buffer at once', async (world) => {
     const { near, far } = await world.pair();
     const buffer = noise(500);
     const wanted = [buffer.slice(100, 200), buffer.slice(0, 1), buffer.slice(500, 500), buffer.slice(499, 500)];
@@ -71,7 +71,7 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
     buffer.fill(0xee);
     await world.arrive(far, wanted, 'ranges');
   }),
-  transportCase('a range outside its buffer is a bug of the caller', async (world) => {
+  transportCase('sending a range outside the buffer throws InvariantError', async (world) => {
     const { near, far } = await world.pair();
     const buffer = new Uint8Array(10);
     for (const [start, end] of [
@@ -87,13 +87,13 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
     near.send(sent[0] as Uint8Array);
     await world.arrive(far, sent, 'the message after them');
   }),
-  transportCase('bytes are bytes: every value, at both ends of a message', async (world) => {
+  transportCase('every byte value arrives intact at the start and the end of a message', async (world) => {
     const { near, far } = await world.pair();
     const sent = Array.from({ length: 256 }, (_, i) => Uint8Array.of(i, 0, 0xff, 13, 10, 255 - i));
     for (const message of sent) near.send(message);
     await world.arrive(far, sent, 'all values');
   }),
-  transportCase('what is sent before the connection is open waits, and keeps its order', async (world) => {
+  transportCase('messages sent before the connection opens are queued and keep their order', async (world) => {
     const [a, b] = [world.bench.open('a'), world.bench.open('b')];
     const taken = world.listen(b);
     const sent = messages(20);
@@ -103,7 +103,7 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
     await world.expectSoon(() => taken.length === 1, 'the connection was taken');
     await world.arrive(taken[0] as End, sent, 'early messages');
   }),
-  transportCase('the side that takes may send in `opened`, and nothing is heard before `opened`', async (world) => {
+  transportCase("messages that the accepting side sends in `opened` arrive after the peer's `opened`", async (world) => {
     const [a, b] = [world.bench.open('a'), world.bench.open('b')];
     const sent = messages(10);
     world.listen(b, (end) => {
@@ -113,7 +113,7 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
     await world.expectSoon(() => near.opens > 0 || near.isClosed, 'it opened');
     await world.arrive(near, sent, 'a greeting');
   }),
-  transportCase('answers out of `received`, back and forth', async (world) => {
+  transportCase('both sides can send replies from inside `received`', async (world) => {
     const { near, far } = await world.pair();
     const sent = messages(40);
     far.hooks = { received: (bytes, start, end) => void far.send(bytes.slice(start, end)) };
@@ -128,7 +128,7 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
     await world.arrive(near, sent.slice(0, near.isClosed ? near.messages.length : sent.length), 'answers');
     near.messages.forEach((message, i) => expectBytes(message, sent[i] as Uint8Array, `answer ${i}`));
   }),
-  transportCase('many connections, each ordered in itself, none mixed up', async (world) => {
+  transportCase('each of many connections delivers only its own messages, in order', async (world) => {
     const [a, b] = [world.bench.open('a'), world.bench.open('b')];
     const taken = world.listen(b);
     const dialed = Array.from({ length: 24 }, (_, i) => world.dial(a, b.address, KINDS[i % 2] as ConnectionKind));
@@ -149,7 +149,7 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
     }
     if (world.bench.isCalm) expectEqual(seen.size, dialed.length, 'connections that carried something');
   }),
-  transportCase('kinds are told to both sides, and a bulk backlog holds up no urgent message', async (world) => {
+  transportCase('both sides see the connection kind, and a bulk backlog does not block urgent messages', async (world) => {
     const { a, b, far, near, taken } = await world.pair('bulk');
     const urgent = world.dial(a, b.address, 'urgent');
     await world.expectSoon(() => urgent.opens > 0 && taken.length === 2, 'the second is open');

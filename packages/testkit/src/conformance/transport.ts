@@ -12,7 +12,7 @@ import { END_CASES } from './transport-ends.ts';
 import { MESSAGE_CASES } from './transport-messages.ts';
 
 const PEER_CASES: readonly Case<TransportBench>[] = [
-  transportCase('both sides learn who the other is, and not before it is open', async (world) => {
+  transportCase("both sides learn the peer's identity when the connection opens, and not before", async (world) => {
     const [a, b] = [world.bench.open('a', { boot: 3 }), world.bench.open('b', { boot: 2 ** 40 + 1 })];
     const taken = world.listen(b);
     const near = world.dial(a, b.address);
@@ -37,7 +37,7 @@ const PEER_CASES: readonly Case<TransportBench>[] = [
     expectEqual(there.opens + back.opens + takenA.length + takenB.length, 0, 'connections that were opened');
     expectEqual(there.connection.peer?.node, undefined, 'the peer of a connection that never was');
   }),
-  transportCase('a peer with leaders and one without refuse each other', async (world) => {
+  transportCase('peers refuse each other if only one supports leader-based replication', async (world) => {
     const [a, b] = [world.bench.open('a', { features: FEATURES }), world.bench.open('b', { features: ['more'] })];
     const [takenA, takenB] = [world.listen(a), world.listen(b)];
     const [there, back] = [world.dial(a, b.address), world.dial(b, a.address, 'bulk')];
@@ -52,7 +52,7 @@ const PEER_CASES: readonly Case<TransportBench>[] = [
     await world.expectSoon(() => near.isClosed, 'it was refused');
     expectEqual(`${near.opens} ${near.reasons.join()} ${taken.length}`, '0 wrong-peer 0', 'what was heard');
   }),
-  transportCase('where nobody listens, or nobody is, a dial is refused', async (world) => {
+  transportCase('a connection to an address without a listener is refused', async (world) => {
     const [a, b] = [world.bench.open('a'), world.bench.open('b')];
     const dialed = [world.dial(a, b.address), world.dial(a, world.bench.nowhere)];
     dialed[0]?.send(noise(10));
@@ -67,7 +67,7 @@ const PEER_CASES: readonly Case<TransportBench>[] = [
     const later = world.dial(a, b.address);
     await world.expectSoon(() => later.opens > 0 && taken.length === 1, 'once somebody listens, it opens');
   }),
-  transportCase('two nodes dial each other at once: two connections', async (world) => {
+  transportCase('two nodes that connect to each other at once get two working connections', async (world) => {
     const [a, b] = [world.bench.open('a'), world.bench.open('b')];
     const [takenA, takenB] = [world.listen(a), world.listen(b)];
     const [there, back] = [world.dial(a, b.address), world.dial(b, a.address)];
@@ -81,19 +81,19 @@ const PEER_CASES: readonly Case<TransportBench>[] = [
 ];
 
 const LIFE_CASES: readonly Case<TransportBench>[] = [
-  transportCase('a connection to oneself is a bug of the caller', async (world) => {
+  transportCase("connecting to the transport's own address throws InvariantError", async (world) => {
     const a = world.bench.open('a');
     const taken = world.listen(a);
     expectThrows(InvariantError, () => world.dial(a, a.address), 'a dial to itself');
     await world.bench.rest();
     expectEqual(taken.length, 0, 'connections');
   }),
-  transportCase('a second listen is a bug of the caller', async (world) => {
+  transportCase('a second call of listen throws InvariantError', async (world) => {
     const a = world.bench.open('a');
     world.listen(a);
     expectThrows(InvariantError, () => world.listen(a), 'a second listen');
   }),
-  transportCase('closing a transport ends all its connections and settles when all is said', async (world) => {
+  transportCase('closing a transport resolves only after all its connections have closed', async (world) => {
     const { a, b, near, far, taken } = await world.pair();
     const second = world.dial(a, b.address, 'bulk');
     const dialing = world.dial(a, world.bench.nowhere);
@@ -112,7 +112,7 @@ const LIFE_CASES: readonly Case<TransportBench>[] = [
     await world.expectSoon(() => far.isClosed && (taken[1] as End).isClosed, 'the other sides heard of it');
     expectEqual(far.reasons.join(), 'closed', 'the other side’s reason');
   }),
-  transportCase('closing a transport lets out what was sent', async (world) => {
+  transportCase('closing a transport still delivers the messages already sent', async (world) => {
     const { a, near, far } = await world.pair('bulk');
     const sent = messages(60, 3000);
     for (const message of sent) near.send(message);
@@ -126,7 +126,7 @@ const LIFE_CASES: readonly Case<TransportBench>[] = [
     await world.expectSoon(() => settled, 'close settled');
     await closing;
   }),
-  transportCase('a closed transport takes nobody, and is closed twice at no harm', async (world) => {
+  transportCase('a closed transport refuses connections, and can be closed again', async (world) => {
     const [a, b] = [world.bench.open('a'), world.bench.open('b')];
     const taken = world.listen(b);
     let settled = 0;
@@ -139,7 +139,7 @@ const LIFE_CASES: readonly Case<TransportBench>[] = [
     expectThrows(InvariantError, () => world.dial(b, a.address), 'connect after close');
     expectThrows(InvariantError, () => world.listen(b), 'listen after close');
   }),
-  transportCase('a node that starts again at its address is found, with its new boot number', async (world) => {
+  transportCase('a node that restarts at the same address is reachable, with its new boot number', async (world) => {
     const { a, b, near, far } = await world.pair();
     let settled = false;
     const closing = b.transport.close().then(() => {

@@ -109,7 +109,7 @@ export class ChangingRing implements AsyncDisposable {
     this.nodes = this.nodes.filter((one) => one !== node);
   }
 
-  /** Waits until the nodes together store exactly three copies of `keys` keys, or one per node in a smaller ring. */
+  /** Waits until the nodes together store exactly three replicas of `keys` keys, or one per node in a smaller ring. */
   async holds(keys: number): Promise<void> {
     const wanted = keys * Math.min(3, this.nodes.length);
     let held: number[] = [];

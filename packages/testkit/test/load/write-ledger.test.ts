@@ -11,24 +11,24 @@ function ledgerOf(writes: readonly Held[], acknowledged: number): WriteLedger {
   return ledger;
 }
 
-describe('the write ledger sees', () => {
-  test('a lost acknowledgement: nothing there', () => {
+describe('the write ledger detects', () => {
+  test('an acknowledged write that is missing after a restart', () => {
     assert.equal(ledgerOf(['a'], 1).recover('k', null)?.fault, 'lost');
     assert.equal(ledgerOf(['a', 'b'], 1).recover('k', null)?.fault, 'lost');
     assert.equal(ledgerOf(['a', null, 'b'], 3).recover('k', null)?.fault, 'lost');
   });
 
-  test('a stale value: older than the acknowledged one', () => {
+  test('a value older than the last acknowledged write', () => {
     assert.equal(ledgerOf(['a', 'b'], 2).recover('k', 'a')?.fault, 'stale');
     assert.equal(ledgerOf(['a', 'b', 'c'], 2).recover('k', 'a')?.fault, 'stale');
   });
 
-  test('a resurrected delete', () => {
+  test('a value that reappears after an acknowledged delete', () => {
     assert.equal(ledgerOf(['a', null], 2).recover('k', 'a')?.fault, 'resurrected');
     assert.equal(ledgerOf(['a', null, 'b'], 2).recover('k', 'a')?.fault, 'resurrected');
   });
 
-  test('an invented value', () => {
+  test('a value that was never written', () => {
     assert.equal(ledgerOf(['a'], 1).recover('k', 'z')?.fault, 'invented');
     assert.equal(ledgerOf([], 0).recover('k', 'a')?.fault, 'invented');
     assert.equal(ledgerOf(['a', null], 2).recover('k', '')?.fault, 'invented');
@@ -56,20 +56,20 @@ describe('the write ledger sees', () => {
     assert.equal(ledger.recover('k', 'a')?.fault, 'stale');
   });
 
-  test('a value from before an earlier restart', () => {
+  test('an overwritten value from before an earlier restart', () => {
     const ledger = ledgerOf(['a'], 1);
     assert.equal(ledger.recover('k', 'a'), undefined);
     ledger.acknowledge('k', ledger.attempt('k', 'b'));
     assert.equal(ledger.recover('k', 'a')?.fault, 'stale');
   });
 
-  test('a read that showed a value which is gone after the crash', () => {
+  test('a value that a read returned but that is gone after a crash', () => {
     const ledger = ledgerOf(['a', 'b'], 1);
     assert.equal(ledger.observe('k', 'b', ledger.floorOf('k')), undefined);
     assert.equal(ledger.recover('k', 'a')?.fault, 'stale');
   });
 
-  test('a read that goes back behind an acknowledgement', () => {
+  test('a read that misses an acknowledged write', () => {
     const ledger = ledgerOf(['a', 'b'], 2);
     assert.equal(ledger.observe('k', 'a', ledger.floorOf('k'))?.fault, 'stale');
     assert.equal(ledger.observe('k', null, ledger.floorOf('k'))?.fault, 'lost');
@@ -83,11 +83,11 @@ describe('the write ledger accepts', () => {
     }
   });
 
-  test('nothing, or any attempt, where nothing was acknowledged', () => {
+  test('a missing key or any attempted value if no write was acknowledged', () => {
     for (const found of [null, 'a', 'b']) assert.equal(ledgerOf(['a', 'b'], 0).recover('k', found), undefined);
   });
 
-  test('an acknowledged delete of a key that is gone', () => {
+  test('a missing key after an acknowledged delete', () => {
     assert.equal(ledgerOf(['a', null], 2).recover('k', null), undefined);
     assert.equal(ledgerOf(['a', null, null], 2).recover('k', null), undefined);
   });
@@ -100,15 +100,15 @@ describe('the write ledger accepts', () => {
     assert.equal(ledger.recover('k', 'b'), undefined);
   });
 
-  test('a delete seen by a read binds no more than the earliest delete that it can have been', () => {
+  test('a later value after a read found no key, if an earlier delete explains that read', () => {
     const ledger = ledgerOf(['a', null, 'b', null], 1);
     assert.equal(ledger.observe('k', null, ledger.floorOf('k')), undefined);
     assert.equal(ledger.recover('k', 'b'), undefined);
   });
 });
 
-describe('the write ledger keeps', () => {
-  test('a state a key, for its own writer', () => {
+describe('the write ledger', () => {
+  test('tracks the latest value and sequence number of each key', () => {
     const ledger = ledgerOf(['a', null], 0);
     assert.equal(ledger.latest('k'), null);
     assert.equal(ledger.latestOf('k'), 2);
@@ -120,7 +120,7 @@ describe('the write ledger keeps', () => {
     assert.equal(ledger.observe('k', 'c', attempt), undefined);
   });
 
-  test('nothing of a write that was refused', () => {
+  test('excludes a rejected write from the values that a key may hold', () => {
     const ledger = ledgerOf(['a'], 1);
     const refused = ledger.attempt('k', 'b');
     const removed = ledger.attempt('k', null);
@@ -130,14 +130,14 @@ describe('the write ledger keeps', () => {
     assert.equal(ledger.recover('k', 'b')?.fault, 'stale');
   });
 
-  test('count of acknowledgements, and refuses one for what was never attempted', () => {
+  test('counts acknowledgements, and throws for one whose write was never attempted', () => {
     const ledger = ledgerOf(['a', 'b', 'c'], 2);
     assert.equal(ledger.acknowledged, 2);
     assert.throws(() => ledger.acknowledge('k', 9), RangeError);
     assert.deepEqual(ledger.keys, ['k']);
   });
 
-  test('a sentence for whoever reads the failure', () => {
+  test('describes a violation with the key, the value found and the allowed values', () => {
     const wrong = ledgerOf(['a', 'b'], 1).recover('k', null);
     assert.ok(wrong);
     assert.equal(describeViolation(wrong), 'lost: k holds nothing; it may hold "a" or "b"');

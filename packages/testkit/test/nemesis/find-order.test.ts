@@ -20,15 +20,15 @@ function open(sent: number, text: string): Call<Transaction> {
 /** Histories that are not linearizable. In each, the last call causes the violation. */
 const ILLEGAL: Readonly<Record<string, History>> = {
   'a stale read': [done(1, 2, 'SET a x', 'OK'), done(3, 4, 'GET a', null)],
-  'a read that goes back': [open(1, 'SET a x'), done(2, 3, 'GET a', 'x'), done(4, 5, 'GET a', null)],
-  'a read of the future': [open(3, 'SET a x'), done(1, 2, 'GET a', 'x')],
+  'a read that misses an already observed write': [open(1, 'SET a x'), done(2, 3, 'GET a', 'x'), done(4, 5, 'GET a', null)],
+  'a read of a write that was not yet sent': [open(3, 'SET a x'), done(1, 2, 'GET a', 'x')],
   'a lost increment': [done(1, 3, 'INCR a', 1), done(2, 4, 'INCR a', 1)],
-  'a doubled increment': [open(1, 'INCR a'), done(2, 3, 'INCR a', 3)],
-  'a doubled APPEND': [open(1, 'APPEND a x'), done(2, 3, 'GET a', 'xx')],
-  'a lock with two holders': [done(1, 3, 'SET a x NX', 'OK'), done(2, 4, 'SET a y NX', 'OK')],
-  'a value taken twice': [open(1, 'SET a x'), done(2, 4, 'GETDEL a', 'x'), done(3, 5, 'GETDEL a', 'x')],
-  'half a MULTI': [open(1, 'INCR a; INCR b'), done(2, 3, 'GET a', '1'), done(4, 5, 'GET b', null)],
-  'a second attempt above a later write': [
+  'an INCR applied twice': [open(1, 'INCR a'), done(2, 3, 'INCR a', 3)],
+  'an APPEND applied twice': [open(1, 'APPEND a x'), done(2, 3, 'GET a', 'xx')],
+  'two successful SET NX on one key': [done(1, 3, 'SET a x NX', 'OK'), done(2, 4, 'SET a y NX', 'OK')],
+  'two GETDELs of the same value': [open(1, 'SET a x'), done(2, 4, 'GETDEL a', 'x'), done(3, 5, 'GETDEL a', 'x')],
+  'a half-applied MULTI': [open(1, 'INCR a; INCR b'), done(2, 3, 'GET a', '1'), done(4, 5, 'GET b', null)],
+  'a retried SET that overwrites a later write': [
     done(1, 6, 'SET a x', 'OK'),
     done(2, 3, 'GET a', 'x'),
     done(4, 5, 'SET a y', 'OK'),
@@ -37,18 +37,18 @@ const ILLEGAL: Readonly<Record<string, History>> = {
 };
 
 for (const [name, history] of Object.entries(ILLEGAL)) {
-  test(`${name} is illegal`, () => {
+  test(`a history with ${name} is not linearizable`, () => {
     assert.deepEqual(findOrder(STRINGS, history), { verdict: 'illegal', stuck: history.at(-1) });
     assert.equal(findOrder(STRINGS, history.slice(0, -1)).verdict, 'legal');
   });
 }
 
-test('a search that reaches its limit is undecided', () => {
+test('a linearizability search that reaches its state limit returns `undecided`', () => {
   const appends = [1, 2, 3, 4, 5].map((n) => open(n, `APPEND a ${n}`));
   assert.equal(findOrder(STRINGS, [...appends, done(6, 7, 'GET a', '54321')], 10).verdict, 'undecided');
 });
 
-test('a write may show later if its outcome was unknown, and never if it was rejected', async () => {
+test('a later read may see a write whose outcome was unknown, but never a rejected one', async () => {
   for (const kind of ['unknown', 'rejected'] as const) {
     const history = new SlotHistory('s');
     const play = (text: string, outcome: Outcome): Promise<Outcome> =>
@@ -79,7 +79,7 @@ function isLinearization(calls: History): boolean {
   });
 }
 
-test('the search agrees with trying every permutation', () => {
+test('the linearizability search agrees with a brute-force check of every permutation', () => {
   const random = new SimRandom('orders');
   const verdicts = { legal: 0, illegal: 0, undecided: 0 };
   for (let round = 0; round < 400; round += 1) {

@@ -13,8 +13,8 @@ function put(history: KeyHistory, value: string | null, isStrict = true): Write 
   return write;
 }
 
-describe('a key at the end', () => {
-  test('holds the last acknowledged value, or one that was under way beside it', () => {
+describe('the final value of a key', () => {
+  test('must be the last acknowledged write, or one that was concurrent with it', () => {
     const history = new KeyHistory('k');
     put(history, 'a');
     const b = history.sent(next(), 'b', true);
@@ -27,7 +27,7 @@ describe('a key at the end', () => {
     assert.equal(history.atEnd(null)?.fault, 'lost');
   });
 
-  test('may hold what nobody knows the outcome of, then or later', () => {
+  test('may come from a write with an unknown outcome, even one sent before a later write', () => {
     const history = new KeyHistory('k');
     history.unknown(history.sent(next(), 'u', true));
     put(history, 'a');
@@ -35,7 +35,7 @@ describe('a key at the end', () => {
     assert.equal(history.atEnd('a'), undefined);
   });
 
-  test('does not hold what was rejected, or what nobody wrote', () => {
+  test('must not come from a rejected write, or be a value that was never written', () => {
     const history = new KeyHistory('k');
     history.rejected(history.sent(next(), 'r', true));
     assert.equal(history.atEnd('r')?.fault, 'forged');
@@ -43,7 +43,7 @@ describe('a key at the end', () => {
     assert.equal(history.atEnd(null), undefined);
   });
 
-  test('stays deleted, and is not deleted by what was over before', () => {
+  test('must not be a deleted value, and may be absent only if a delete can have come last', () => {
     const history = new KeyHistory('k');
     put(history, 'a');
     put(history, null);
@@ -58,7 +58,7 @@ describe('a key at the end', () => {
     assert.equal(history.atEnd(null), undefined);
   });
 
-  test('holds what was shown, though its write was never acknowledged', () => {
+  test('must not be older than an unacknowledged write that a strict read returned', () => {
     const history = new KeyHistory('k');
     put(history, 'a');
     history.unknown(history.sent(next(), 'u', true));
@@ -68,7 +68,7 @@ describe('a key at the end', () => {
 });
 
 describe('a read', () => {
-  test('at strict sees what was acknowledged at strict before it was sent, not what came later', () => {
+  test('at level strict must see strict writes acknowledged before it was sent, but not later ones', () => {
     const history = new KeyHistory('k');
     put(history, 'a');
     const early = history.mark(true);
@@ -79,7 +79,7 @@ describe('a read', () => {
     assert.equal(history.shown('x', history.mark(true))?.fault, 'forged');
   });
 
-  test('does not go back behind what another was shown', () => {
+  test('must not return a value older than one that an earlier strict read returned', () => {
     const history = new KeyHistory('k');
     put(history, 'a');
     history.sent(next(), 'b', true);
@@ -87,7 +87,7 @@ describe('a read', () => {
     assert.equal(history.shown('a', history.mark(true))?.fault, 'stale');
   });
 
-  test('that misses what was acknowledged at quorum is behind, and not stale', () => {
+  test('that misses a write acknowledged at level quorum is classified as `behind`, not `stale`', () => {
     const history = new KeyHistory('k');
     put(history, 'a', false);
     put(history, 'b', false);
@@ -96,8 +96,8 @@ describe('a read', () => {
   });
 });
 
-describe('where faults move stamps', () => {
-  test('writes through a leader keep their order', () => {
+describe('with faults that skew timestamps', () => {
+  test('writes through a leader must keep their order, but hinted writes may be reordered', () => {
     const history = new KeyHistory('k', true);
     put(history, 'a');
     history.acknowledged(history.sent(next(), 'b', false), next(), true);
@@ -110,7 +110,7 @@ describe('where faults move stamps', () => {
     assert.equal(history.atEnd('hint')?.fault, 'reordered');
   });
 
-  test('a hint without a rival stays, and a delete that found nothing does not explain its absence', () => {
+  test("a key's only hinted write must survive, even after a delete that found nothing", () => {
     const history = new KeyHistory('k', true);
     put(history, 'hint', false);
     history.foundNothing(history.sent(next(), null, true), next());
@@ -118,7 +118,7 @@ describe('where faults move stamps', () => {
     assert.equal(history.atEnd(null)?.fault, 'lost');
   });
 
-  test('a hint that a leader has deleted stays deleted', () => {
+  test('a hinted write that a leader has deleted must not reappear', () => {
     const history = new KeyHistory('k', true);
     put(history, 'hint', false);
     put(history, null);
@@ -138,7 +138,7 @@ describe('a counter', () => {
     assert.deepEqual(faults, ['lost', undefined, undefined, 'countedTwice', 'forged']);
   });
 
-  test('gives no reply twice, and skips none', () => {
+  test('is in violation if two INCRs return the same value, or one exceeds the number sent', () => {
     const counter = new CounterHistory('c');
     const [first, second] = [counter.sent(), counter.sent()];
     assert.equal(counter.acknowledged(1, first), undefined);
@@ -147,10 +147,10 @@ describe('a counter', () => {
   });
 });
 
-describe('a key that is written with contexts', () => {
+describe('a key that is written with causal contexts', () => {
   const none = { values: [] };
 
-  test('holds all acknowledged values that no other write had seen', () => {
+  test('must keep every acknowledged value that was not in the context of another write', () => {
     const history = new KeyHistory('k');
     const a = history.sent(next(), 'a', true, none);
     const b = history.sent(next(), 'b', true, none);

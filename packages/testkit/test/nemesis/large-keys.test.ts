@@ -17,11 +17,11 @@ function clientWith(...answers: Answer[]): Pick<NemesisClient, 'ask' | 'askAll'>
 }
 
 for (const [title, reply, violations] of [
-  ['the state before the first union is accepted', [null, 0, [null, null, null], 0, ...LIST], 0],
-  ['a whole union is accepted', [...UNION, ...LIST], 0],
-  ['a union without the rest of its transaction is a violation', ['6', ...UNION.slice(1), ...LIST], 1],
-  ['a union without its expiry is a violation', [...UNION.slice(0, 3), 1, ...LIST], 1],
-  ['a list in the middle of its script is a violation', [...UNION, 3201, 'marker', 'm3199'], 1],
+  ['a read before the first ZUNIONSTORE is accepted', [null, 0, [null, null, null], 0, ...LIST], 0],
+  ['a read that sees a complete ZUNIONSTORE transaction is accepted', [...UNION, ...LIST], 0],
+  ['a read that sees a ZUNIONSTORE without the rest of its transaction is a violation', ['6', ...UNION.slice(1), ...LIST], 1],
+  ['a read that sees a ZUNIONSTORE without its EXPIRE is a violation', [...UNION.slice(0, 3), 1, ...LIST], 1],
+  ['a read that sees a list half-modified by a script is a violation', [...UNION, 3201, 'marker', 'm3199'], 1],
 ] satisfies [string, Reply, number][]) {
   test(title, async () => {
     const keys = new LargeKeys('t', SIZE);
@@ -35,7 +35,7 @@ for (const [answer, allowed] of [
   [{ kind: 'rejected', code: 'UNAVAILABLE' }, [0]],
   [{ kind: 'unknown', code: 'UNKNOWN' }, [0, 1]],
 ] satisfies [Answer, number[]][]) {
-  test(`a script that was ${answer.kind} may have run ${allowed.join(' or ')} times`, async () => {
+  test(`the checker allows ${allowed.join(' or ')} runs of a script whose outcome is ${answer.kind}`, async () => {
     const accepted: number[] = [];
     for (const runs of [0, 1, 2]) {
       const keys = new LargeKeys('t', SIZE);
@@ -48,7 +48,7 @@ for (const [answer, allowed] of [
   });
 }
 
-test('an SADD of unknown outcome that leaves some of its members is a violation', async () => {
+test('an SADD with an unknown outcome that added only some of its members is a violation', async () => {
   const keys = new LargeKeys('t', SIZE);
   await keys.call('SADD', clientWith({ kind: 'unknown', code: 'UNKNOWN' }, answered([499, 1])), []);
   assert.match(keys.violations.join(), /was unknown, and left 499 members/);

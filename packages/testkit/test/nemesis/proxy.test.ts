@@ -9,7 +9,7 @@ import { Proxy, Wire } from '../../src/nemesis/faults/proxy.ts';
 
 const LIMIT_MS = 30_000;
 
-test('a cut wire holds bytes and the close until it heals, while the way back stays open', async (t) => {
+test('a blocked direction delays data and the close until it is restored, while the other works', async (t) => {
   const [own = 0, target = 0] = await freePorts(2);
   const [forth, back] = [new Wire(), new Wire()];
   const proxy = new Proxy({ own, target }, forth, back);

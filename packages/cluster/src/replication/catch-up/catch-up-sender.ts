@@ -20,7 +20,7 @@
  *    receiving new log entries. It needs no snapshot: a key that changes later reaches the follower as a log entry, and
  *    any other key is equal if its range was.
  * 6. If the replicas have diverged and the leader's may be the faulty one, the follower's records are first merged into
- *    the leader's, as for a restored replica (`old-copies.ts`).
+ *    the leader's, as for a restored replica (`restored-replica-merger.ts`).
  * 7. Catch-up is rate-limited, unless writes are waiting for this follower or it lags only because its vote came late.
  * 8. A replica that is empty or in state `behind` is sent SSTables first, if the node supports that
  *    (`transfer-tracker.ts`).
@@ -216,7 +216,8 @@ export class CatchUpSender implements CatchUpDriver {
     // leader has already merged the follower's records into its own. Overwriting the follower in place then loses
     // nothing, even if the overwrite is interrupted.
     const isMerge = isOld && state.replica.copy.state === 'old';
-    // With pages the follower must give up being `old`, and is not merged again (rule 5 in `old-copies.ts`).
+    // With pages the follower must give up being `old`, and is not merged again (rule 5 in
+    // `restored-replica-merger.ts`).
     const staysOld = isMerge && !this.#context.copies.hasPages(state.partition);
     if (isMerge && !staysOld && this.#leader.synced < state.gathered) return;
     const inPlace = isMerge || (state.serves && isCommitted(state, touched));

@@ -7,7 +7,7 @@
  * 2. A lagging follower receives a partition's new entries from the moment that it is sent a catch-up message or the
  *    first chunk of a full copy. Until the catch-up message, they have whole records instead of patches.
  * 3. An append is sent before it is on the local disk, so that the leader and its followers sync in parallel. Sending
- *    to followers that are not needed for a majority may be delayed (`deferrals.ts`).
+ *    to followers that are not needed for a majority may be delayed (`append-batcher.ts`).
  * 4. When the leader steps down in a partition, it says so in its next append to each follower. Otherwise the follower
  *    would apply that append's commit index to the partition too, and treat its uncommitted entries as committed.
  */

@@ -148,7 +148,7 @@ export class OutgoingStream {
   ackedSentMs: number = Number.NEGATIVE_INFINITY;
   /** The time at which the last append message was sent to this follower. */
   sentMs: number = Number.NEGATIVE_INFINITY;
-  /** Whether the append being assembled must be sent now instead of being deferred (`deferrals.ts`). */
+  /** Whether the append being assembled must be sent now instead of being deferred (`append-batcher.ts`). */
   isUrgent = false;
   /**
    * The total size of the replication messages to this follower that are being delayed for batching. The count restarts

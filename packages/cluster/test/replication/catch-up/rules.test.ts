@@ -94,7 +94,7 @@ test('a follower applies an entry on arrival, before it is committed', () => {
   assert.equal(group.valueAt(1, 'a'), 'second');
 });
 
-test('a follower that has promised a higher term takes no entries of the old leader (I3)', () => {
+test('a follower that has promised a higher term rejects entries from the old leader (I3)', () => {
   const group = RaftGroup.elected();
   const position = group.positionOf(2);
   assert.equal(group.requestVote(2, term(2, 1)), 'granted');
@@ -103,7 +103,7 @@ test('a follower that has promised a higher term takes no entries of the old lea
   assert.deepEqual([group.valueAt(2, 'a'), group.positionOf(2)], ['first', position]);
 });
 
-test('late appends of an ended stream are ignored', () => {
+test('appends that arrive late on a closed replication stream are ignored', () => {
   const group = RaftGroup.elected();
   group.commit(0, 'a', 'second');
   const [late] = group.appends(0, 2);
@@ -116,7 +116,7 @@ test('late appends of an ended stream are ignored', () => {
   assert.deepEqual([group.valueAt(2, 'a'), group.termOf(2)], ['third', term(1, 0)]);
 });
 
-test('a vote carries an inventory, so a voter catches up without a probe', () => {
+test("a vote carries the voter's replica state, so the voter catches up without a probe", () => {
   const group = RaftGroup.elected();
   group.isolate(0);
   group.until(() => group.serves(1));
@@ -169,7 +169,7 @@ test('a new leader commits the uncommitted entries that it has from an earlier t
   assert.deepEqual([isAcknowledged(), group.valueAt(2, 'a')], [false, 'second']);
 });
 
-test('a follower beyond the backlog gets a full copy, and has no position until that is complete', () => {
+test('a follower older than the backlog gets a full copy, and has no log position until it ends', () => {
   const group = withFollowerBeyondBacklog();
   group.reconnect(2);
   group.until(() => group.copyStateOf(2) === 'behind');
@@ -178,18 +178,18 @@ test('a follower beyond the backlog gets a full copy, and has no position until 
   assert.deepEqual([group.copyStateOf(2), group.valueAt(2, 'a')], ['whole', 'last']);
 });
 
-test('after a long absence the pieces carry only the keys that the follower missed', () => {
+test('after a long absence, a follower is sent only the keys that it missed', () => {
   assert.deepEqual(catchUp(afterLongAbsence(), 0, 2), ['b', 'c']);
 });
 
-test('followers collect missed keys too, so they survive a change of leader', () => {
+test("followers also track an absent replica's missed keys, so a new leader can send just those", () => {
   const group = afterLongAbsence();
   group.handOver(0, 1);
   group.until(() => group.serves(1));
   assert.deepEqual(catchUp(group, 1, 2), ['b', 'c']);
 });
 
-test('keys are collected for a follower that is connected but silent', () => {
+test('missed keys are tracked for a follower that is connected but does not acknowledge', () => {
   const group = RaftGroup.elected(SHORT_BACKLOG);
   group.commit(0, 'c', 'first');
   group.pass(LEASE_MS);
@@ -200,7 +200,7 @@ test('keys are collected for a follower that is connected but silent', () => {
   assert.deepEqual(catchUp(group, 0, 2), ['b', 'c']);
 });
 
-test('the uncommitted writes of a deposed leader are undone along with the missed keys', () => {
+test('a catch-up from missed keys also undoes the uncommitted writes of a deposed leader', () => {
   const group = RaftGroup.elected(SHORT_BACKLOG);
   group.commit(0, 'c', 'first');
   group.pass(LEASE_MS);
@@ -212,7 +212,7 @@ test('the uncommitted writes of a deposed leader are undone along with the misse
   assert.equal(group.valueAt(0, 'a'), 'first');
 });
 
-test('missed keys beyond the budget are given up, and everything is sent', () => {
+test('if the missed keys exceed their memory budget, the follower is sent all keys', () => {
   assert.deepEqual(catchUp(afterLongAbsence({ missedKeysBytes: 1 }), 0, 2), ['a', 'b', 'c']);
 });
 
@@ -227,7 +227,7 @@ test('missed keys are freed once the follower has caught up', () => {
   assert.deepEqual(catchUp(group, 0, 2), ['a']);
 });
 
-test('a copy that is discarded after its inventory is not caught up by keys', () => {
+test('a replica discarded after reporting its state gets a full copy, not only the missed keys', () => {
   const group = afterLongAbsence();
   group.reconnect(2);
   group.until(() => group.sent.some(({ message }) => message.type === 'ack' && message.inventories.length > 0));
@@ -236,7 +236,7 @@ test('a copy that is discarded after its inventory is not caught up by keys', ()
   assert.equal(group.valueAt(2, 'a'), 'first');
 });
 
-test('a full copy is staged while no majority exists without the follower', () => {
+test('a follower that is needed for a majority buffers a full copy and keeps its old data meanwhile', () => {
   const group = withFollowerBeyondBacklog();
   group.isolate(1);
   const isAcknowledged = group.write(0, 'b', 'waiting');

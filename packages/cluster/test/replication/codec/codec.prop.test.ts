@@ -42,14 +42,14 @@ function ballotOf(voteRequests: readonly VoteRequest[]): Ballot {
   return { type: 'ballot', voteRequests, votes: [], refusals: [] };
 }
 
-test('a message comes back as it was', () => {
+test('every replication message survives an encoding round trip', () => {
   fc.assert(
     fc.property(message, (drawn) => assert.deepEqual(decodeLeader(encodeLeader(drawn)), drawn)),
     { numRuns: 1000 },
   );
 });
 
-test('mutated messages are refused, or are the one form of what they say', () => {
+test('a mutated message is either rejected or re-encodes to the same bytes', () => {
   let refused = 0;
   let read = 0;
   const change = fc.record({ at: fc.nat(), to: fc.oneof(fc.constant(0xff), fc.nat(255)), isEarly: fc.boolean() });
@@ -70,7 +70,7 @@ test('mutated messages are refused, or are the one form of what they say', () =>
   assert.ok(refused > 200 && read > 200, `${refused} refused, ${read} read`);
 });
 
-test('every cut is refused, and so is every byte too many', () => {
+test('a message that is truncated or has a trailing byte is rejected', () => {
   const whole = fc.property(message, (drawn) => {
     const bytes = encodeLeader(drawn);
     for (let end = 0; end < bytes.length; end += 1) assert.equal(decoded(bytes.subarray(0, end)), undefined);
@@ -79,14 +79,14 @@ test('every cut is refused, and so is every byte too many', () => {
   fc.assert(whole, { numRuns: 30 });
 });
 
-test('another version, and fields of a later one, are refused', () => {
+test('a message with an unknown version, type or field is rejected', () => {
   const bytes = encodeLeader(APPEND);
   assert.throws(() => decodeLeader(bytes.with(0, 2)), /unsupported version 2; expected 1/);
   assert.throws(() => decodeLeader(bytes.with(1, 4)), /unknown message type/);
   assert.throws(() => decodeLeader(encodeLeader(ballotOf([])).with(2, 0x80)), /unknown field/);
 });
 
-test('a count is held against the bytes and the limit before anything is made for it', () => {
+test('an item count above the remaining bytes or the limit is rejected before allocating', () => {
   // A ballot's count of vote requests: first more than the remaining bytes, then more than a message may have.
   assert.throws(() => decodeLeader(Uint8Array.of(1, 2, 1, 0xff, 0xff, 0x0f, 0)), /need 262143 bytes, have 1/);
   const many = new Uint8Array(LIMITS.items + 8);
@@ -94,7 +94,7 @@ test('a count is held against the bytes and the limit before anything is made fo
   assert.throws(() => decodeLeader(many), /invalid item count: 262145/);
 });
 
-test('the sender keeps to the limits, too', () => {
+test('the encoder also enforces the limits on item count and message size', () => {
   const left = Array.from({ length: LIMITS.items }, (_, at) => at);
   assert.equal((decodeLeader(encodeLeader({ ...APPEND, left })) as Append).left.length, LIMITS.items);
   assert.throws(() => encodeLeader({ ...APPEND, left: [...left, 0] }), CodecError);
@@ -103,7 +103,7 @@ test('the sender keeps to the limits, too', () => {
   assert.throws(() => decodeLeader(new Uint8Array(LIMITS.messageBytes + 1)), /24117249 bytes/);
 });
 
-test('a quiet append has 30 bytes, an entry eight beside its changes, and 256 claims 739', () => {
+test('an empty append takes 30 bytes, each entry 8 bytes of overhead, and 256 vote requests 739', () => {
   assert.equal(encodeLeader(APPEND).length, 30);
   const entries = pack(Array.from({ length: 100 }, (_, at) => ({ partition: at * 37, changes: new Uint8Array(200) })));
   assert.equal(encodeLeader({ ...APPEND, entries }).length, 30 + 1 + 100 * (8 + 200));
@@ -116,7 +116,7 @@ test('a quiet append has 30 bytes, an entry eight beside its changes, and 256 cl
   assert.equal(encodeLeader(ballotOf(adjacent)).length, 271);
 });
 
-test('entries are ranges of the message, and other bytes are copies', () => {
+test('decoded entries are views of the input buffer, and other byte fields are copies', () => {
   const changes = new Uint8Array(100).fill(7);
   const piece = { partition: 5, term: { placement: 1, count: 1, node: 1 }, changes, isFirst: false, inPlace: false };
   const bytes = encodeLeader({ ...APPEND, entries: pack([{ partition: 5, changes }]), pieces: [piece] });

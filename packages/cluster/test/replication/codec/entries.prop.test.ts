@@ -5,7 +5,7 @@ import { wordsOf } from '@torc/base/bytes';
 import fc from 'fast-check';
 import { type Entries, EntriesWriter, type Entry, unpack } from '../../../src/replication/codec/entries.ts';
 
-test('all appends of a turn keep their entries, wherever those stood and whichever partitions left', () => {
+test('EntriesWriter returns the right entries for any sequence of adds, removals and takes', () => {
   const batch = Uint8Array.from({ length: 250 }, (_, n) => n);
   const words = wordsOf(batch);
   const step = fc.tuple(fc.constantFrom('next', 'apart', 'apart', 'remove', 'take'), fc.nat(1));

@@ -21,14 +21,14 @@ function bytesUnder(heading: string): Uint8Array {
   return Uint8Array.from(bytes);
 }
 
-test('the page has an example of every type, and of nothing else', () => {
+test('the protocol documentation has exactly one example of each message type', () => {
   const headings = [...PAGE.matchAll(/^### `(.*)`$/gm)].map(([, heading]) => heading);
   assert.deepEqual(headings, ['append', 'ack', 'ballot', 'hints']);
   assert.deepEqual(Object.keys(EXAMPLES), headings);
 });
 
 for (const [type, message] of Object.entries(EXAMPLES)) {
-  test(`${type}: the documented bytes are what the code writes and reads`, () => {
+  test(`${type}: the example bytes in the docs match the encoder and the decoder`, () => {
     assert.deepEqual(bytesUnder(type), encodeLeader(message));
     assert.deepEqual(decodeLeader(bytesUnder(type)), message);
   });

@@ -56,7 +56,7 @@ test('a replica without a majority only sends pre-votes, so its term does not ri
   for (const request of requests) assert.deepEqual([request.isPreVote, request.term], [true, term(2, 2)]);
 });
 
-test('a pre-vote promises nothing', () => {
+test('granting a pre-vote does not stop a voter from voting in a lower term', () => {
   const group = RaftGroup.elected();
   group.isolate(0);
   assert.equal(group.requestVote(2, term(9, 1), { isPreVote: true }), 'granted');
@@ -71,7 +71,7 @@ test('a voter refuses terms up to the one that it has promised (I1, §5.1)', () 
   assert.equal(group.requestVote(2, term(6, 0)), 'granted');
 });
 
-test('a promise survives a restart (I1)', () => {
+test('a voter still refuses lower terms after a restart (I1)', () => {
   const group = RaftGroup.elected();
   assert.equal(group.requestVote(2, term(5, 1)), 'granted');
   group.restart(2, 'kept');
@@ -79,7 +79,7 @@ test('a promise survives a restart (I1)', () => {
   assert.equal(group.requestVote(2, term(4, 0)), 'term');
 });
 
-test('a vote is sent only when its promise is durable (I2)', () => {
+test('a vote is sent only once the voter has its term on disk (I2)', () => {
   const group = RaftGroup.elected();
   group.stalledDisks.add(2);
   assert.equal(group.requestVote(2, term(2, 1)), 'silent');
@@ -88,7 +88,7 @@ test('a vote is sent only when its promise is durable (I2)', () => {
   assert.equal(group.ballots(2, 1)[0]?.votes.length, 1);
 });
 
-test('a voter refuses a candidate whose copy is behind its own (I4, §5.4.1)', () => {
+test('a voter refuses a candidate whose log position is behind its own (I4, §5.4.1)', () => {
   const group = RaftGroup.elected();
   const own = group.positionOf(2);
   assert.equal(group.requestVote(2, term(2, 1), { position: { ...own, number: own.number - 1 } }), 'ahead');
@@ -145,7 +145,7 @@ test('a replica that lost its disk does not vote', () => {
   assert.equal(group.requestVote(2, term(2, 1)), 'cannot');
 });
 
-test('a replica that lost its disk does vote if it is one of two', () => {
+test('a replica that lost its disk still votes if the partition has only two replicas', () => {
   const group = RaftGroup.elected({ size: 2 });
   group.restart(1, 'lost');
   group.pass(LEASE_MS);
@@ -157,7 +157,7 @@ test('a learner does not vote', () => {
   assert.equal(group.requestVote(3, term(2, 1)), 'cannot');
 });
 
-test('a voter refuses a term of another placement (I1)', () => {
+test('a voter refuses a term that belongs to another replica configuration (I1)', () => {
   const group = RaftGroup.elected();
   assert.equal(group.requestVote(2, term(1, 1, 2)), 'placement');
 });
@@ -171,7 +171,7 @@ test('a replica that has lost contact does not depose an idle leader', () => {
   assert.deepEqual([group.serves(0), group.termOf(1)], [true, term(1, 0)]);
 });
 
-test('a follower that once suspected its leader still waits for proof that it is alive', () => {
+test('a follower that suspected its leader long ago does not help to depose it while it is alive', () => {
   const group = RaftGroup.elected();
   group.suspectLeader(1);
   group.pass(60 * LEASE_MS);

@@ -27,7 +27,7 @@ function catchUp(stream: OutgoingStream, partition: number, number: number): voi
   stream.setProgress(partition, { phase: 'replicating', number });
 }
 
-test('two disks of three are a majority, and a follower counts from its catch-up on', () => {
+test('an entry commits on two of three replicas, counting only followers that have caught up', () => {
   const commits = new Commits();
   const [second, third] = streams(2, 3) as [OutgoingStream, OutgoingStream];
   const state = ledAt(7, 1);
@@ -47,7 +47,7 @@ test('two disks of three are a majority, and a follower counts from its catch-up
   assert.equal(isCommitted(state, 5), true);
 });
 
-test('one number says what is committed in all partitions, and never falls', () => {
+test('the node-wide commit index advances only when every partition has committed its writes', () => {
   const commits = new Commits();
   const all = streams(2, 3);
   const quiet = ledAt(1, 1);
@@ -66,7 +66,7 @@ test('one number says what is committed in all partitions, and never falls', () 
   assert.equal(commits.upTo(12), 12);
 });
 
-test('a partition that is led no more does not hold up the idle ones with the same silent follower', () => {
+test('removing a partition with uncommitted writes unblocks the node-wide commit index', () => {
   const commits = new Commits();
   const [silent] = streams(2) as [OutgoingStream];
   const [idle, left, waiting] = [ledAt(1, 1), ledAt(2, 1), ledAt(3, 1)];

@@ -30,7 +30,7 @@ function withLaggard(): { group: RaftGroup; fast: number; lagging: number } {
   return { group, fast: 3 - lagging, lagging };
 }
 
-test('a burst of writes, and writes with pauses, reach all followers at once', () => {
+test('short bursts of writes are sent to all followers without delay', () => {
   const group = RaftGroup.elected();
   for (let round = 0; round < 10; round += 1) {
     for (const { lacking } of writes(group, 50)) assert.deepEqual(lacking, []);
@@ -38,7 +38,7 @@ test('a burst of writes, and writes with pauses, reach all followers at once', (
   }
 });
 
-test('so do writes that come too seldom for a tick to combine them', () => {
+test('writes too infrequent to batch are sent to all followers without delay', () => {
   const group = RaftGroup.elected();
   for (let round = 0; round < 100; round += 1) {
     assert.deepEqual(writes(group, 1)[0]?.lacking, []);
@@ -59,7 +59,7 @@ for (const size of [3, 5]) {
   });
 }
 
-test('the other follower has a write one tick later', () => {
+test('a follower whose appends are deferred receives a write within one tick', () => {
   const { group, lagging } = withLaggard();
   assert.ok(group.until(() => group.valueAt(lagging, 'a') === group.valueAt(0, 'a')) <= 10);
 });
@@ -72,7 +72,7 @@ test('a follower that stalls delays one commit by a tick at most', () => {
   assert.deepEqual(new Set(others), new Set([2]));
 });
 
-test('nothing is deferred for a second after a command has counted the copies', () => {
+test('no append is deferred for a second after a WAIT has counted the replicas', () => {
   const { group } = withLaggard();
   group.replicasWithAll(0);
   assert.ok(writes(group, 450).every(({ lacking }) => lacking.length === 0));
