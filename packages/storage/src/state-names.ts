@@ -19,16 +19,16 @@ export const STATE_WALL_MS = 4;
  */
 export const STATE_HEARD_STAMP = 5;
 /**
- * This id and the next three record where the commit log ended at a clean shutdown (`commit-log/clean-end.ts`). They
- * are stored only in the manifest, and only until the next startup.
+ * This id and the next three record where the commit log ended at a clean shutdown
+ * (`commit-log/clean-shutdown-marker.ts`). They are stored only in the manifest, and only until the next startup.
  */
 export const STATE_END_SEGMENT = 6;
 export const STATE_END_BYTES = 7;
 export const STATE_END_BATCH = 8;
 export const STATE_END_CHECKSUM = 9;
 /**
- * The first log segment that is retained although recovery no longer needs it (`care/kept-log.ts`). Stored only in the
- * manifest.
+ * The first log segment that is retained although recovery no longer needs it (`maintenance/log-retention.ts`). Stored
+ * only in the manifest.
  */
 export const STATE_KEPT_LOG = 10;
 /** 1 while the directory may hold keys from before a change of their database's layout, and otherwise 0. */

@@ -5,7 +5,7 @@ import { logName, logNumbers, manifestNumbers } from '../src/commit-log/names.ts
 import { numberedName, numbersAfter } from '../src/numbered-names.ts';
 import { tableName, tableNumbers } from '../src/sstable/names.ts';
 
-test('what was named is found, ascending, each kind for itself', () => {
+test('numbered file names parse back in ascending order, separately for each prefix', () => {
   const numbers = [1, 2, 9, 10, 4_294_967_296, 9_999_999_999];
   const names = numbers.flatMap((number) => [logName(number), tableName(number)]).toReversed();
   assert.deepEqual(logNumbers(names), numbers);
@@ -14,7 +14,7 @@ test('what was named is found, ascending, each kind for itself', () => {
   assert.deepEqual(names.filter((name) => name.startsWith('log-')).sort(), numbers.map(logName));
 });
 
-test('only ten decimal digits that come to 1 or more count, and nothing before or behind them', () => {
+test('a name is recognized only if it is exactly the prefix and a positive ten-digit number', () => {
   const strange = [
     'log-0000000000',
     'log-000000001',

@@ -11,7 +11,7 @@ function observe(into: { observe(durationMs: number): void }, times: number, dur
   for (let n = 0; n < times; n += 1) into.observe(durationMs);
 }
 
-test('nothing is judged between judgements, and what left the window counts no more', () => {
+test('the p99 is updated only periodically, and covers only the recent window', () => {
   const p99 = new RecentP99({ window: 200, judgeEvery: 100 });
   observe(p99, 98, 1);
   observe(p99, 1, 50);
@@ -27,7 +27,7 @@ test('nothing is judged between judgements, and what left the window counts no m
   assert.equal(p99.ms, 1);
 });
 
-test('a slow disk sends work to the pool, but for one in 64, until it is fast again', () => {
+test('on a slow disk, all but one in 64 operations use the thread pool until the disk is fast again', () => {
   const pace = new TurnPace({ p90: 0.2, p99: 10 });
   assert.ok(pace.inTurn);
   observe(pace, 32, 0.2);
@@ -40,7 +40,7 @@ test('a slow disk sends work to the pool, but for one in 64, until it is fast ag
   assert.deepEqual([pace.inTurn, pace.p99Ms], [true, 0.1]);
 });
 
-test('after a slow spell the turn is tried more and more often while it is fast there, and is back after 608', () => {
+test('after a slow period, fast inline probes grow more frequent until all operations run inline', () => {
   const pace = new TurnPace({ p90: 0.2, p99: 10 });
   const ask = (durationMs: number): number => {
     for (let asked = 1; ; asked += 1) {
@@ -60,7 +60,7 @@ test('after a slow spell the turn is tried more and more often while it is fast 
   assert.deepEqual([ask(5), ask(5)], [1, 1]);
 });
 
-test('work stays in the turn where one in a hundred is interrupted, and leave it where that takes long or is one in ten', () => {
+test('operations stay inline despite a few slow outliers, unless these take 10 ms or exceed 10 %', () => {
   const interrupted = (slow: number, durationMs: number): boolean => {
     const pace = new TurnPace({ p90: 0.2, p99: 10 });
     for (let n = 0; n < 256; n += 1) pace.observe((n * slow) % 100 < slow ? durationMs : 0.05);

@@ -253,9 +253,9 @@ export class Compactor {
     const dropEarly = probe.planted('table-removed-before-the-manifest');
     if (dropEarly) this.#removeInputs(plan);
     const known = shelf.forNextTable();
-    // `known` is a Bloom filter of keys that many tables share, and a job normally adds the keys that it writes. If all
-    // input tables already use this filter, it contains every key that the compaction will write. The job is then not
-    // given the filter.
+    // `keyFilter` is a Bloom filter of keys that many tables share, and a job normally adds the keys that it writes. If
+    // all input tables already use this filter, it contains every key that the compaction will write. The job is then
+    // not given the filter.
     const hasAll = plan.inputs.every(({ tables }) => tables.every(({ table }) => table.known === known));
     const shared = hasAll ? [] : [known.buffer];
     const result = await control.rates.pace(

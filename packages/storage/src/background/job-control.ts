@@ -44,7 +44,7 @@ export class JobControl {
   #running = 0;
   #busyUntilMs = 0;
 
-  /** `aside` receives the promises of background work that is not awaited. */
+  /** `inBackground` receives the promises of background work that is not awaited. */
   constructor(ports: JobPorts, nextTable: number, aside: (work: Promise<unknown>) => void) {
     this.rates = new JobRates(ports.clock);
     this.#executor = ports.executor;

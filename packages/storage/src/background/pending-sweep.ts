@@ -1,5 +1,5 @@
 /**
- * Tracks the pending request for a full compaction (a "sweep", which merges all sorted runs into the bottom one) and
+ * Tracks the pending request for a full compaction (which merges all sorted runs into the bottom one) and
  * the callers waiting for it. Overlapping requests are combined.
  */
 import type { ForgetRule } from '../compaction/forget-rule.ts';

@@ -1,6 +1,6 @@
 /**
  * Caches verified, decompressed table blocks by table number and offset. `put` copies a block into the cache's own
- * memory, which is reused after eviction (`block-memory.ts`).
+ * memory, which is reused after eviction (`block-buffer-pool.ts`).
  *
  * Invariants:
  * 1. Between calls, `bytes` never exceeds the limit. `bytes` includes each block's buffer, a fixed overhead per block,

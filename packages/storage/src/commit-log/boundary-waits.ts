@@ -21,8 +21,9 @@ export class BoundaryWaits {
   }
 
   /**
-   * Requests a new log segment. `drawn` is called with that segment's number once the log has decided where the old
-   * segment ends. The promise resolves when the new segment is ready (`arrived`), or is rejected by `giveUp`.
+   * Requests a new log segment. `onBoundary` is called with that segment's number once the log has decided where the
+   * old segment ends. The promise resolves when the new segment is ready (`segmentReady`), or is rejected by
+   * `rejectAll`.
    */
   wait(drawn: (segment: number) => void): Promise<void> {
     return new Promise((resolve, reject) => {

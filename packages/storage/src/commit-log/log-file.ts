@@ -78,8 +78,8 @@ export class LogFile {
   }
 
   /**
-   * Creates a log segment under its temporary name and writes its header, without syncing. `over`, if given, is the
-   * path of an obsolete segment file to reuse instead of creating a new file.
+   * Creates a log segment under its temporary name and writes its header, without syncing. `recycledPath`, if given, is
+   * the path of an obsolete segment file to reuse instead of creating a new file.
    */
   static create(
     ports: FilePorts,
@@ -125,8 +125,8 @@ export class LogFile {
 
   /**
    * Appends `bytes` from `start` to `end` to the file. After a `DiskError`, part of the data may be in the file, and
-   * the caller must remove it with `cutBack`. In the array, `END_MARK_BYTES` zeros must follow `end`. In a reused file
-   * these zeros are written too, to separate the new data from the file's old contents.
+   * the caller must remove it with `truncatePartial`. In the array, `END_MARK_BYTES` zeros must follow `end`. In a
+   * reused file these zeros are written too, to separate the new data from the file's old contents.
    */
   append(bytes: Uint8Array, start: number, end: number, mode: AppendMode = 'cached'): void {
     const room = this.#olderBytes - (this.#endBytes + end - start);
@@ -203,9 +203,9 @@ export class LogFile {
 }
 
 /**
- * Opens the file for a new log segment. `over`, if given, is the path of an obsolete segment file to reuse. A new file
- * is created instead if that file has been deleted, or if it has another hard link, such as a backup, that reuse would
- * overwrite.
+ * Opens the file for a new log segment. `recycledPath`, if given, is the path of an obsolete segment file to reuse. A
+ * new file is created instead if that file has been deleted, or if it has another hard link, such as a backup, that
+ * reuse would overwrite.
  */
 function begin({ disk, probe }: FilePorts, path: string, over: string | undefined): DiskFile {
   if (over === undefined) return disk.create(path);

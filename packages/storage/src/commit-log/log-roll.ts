@@ -15,7 +15,8 @@ type RollPorts = FilePorts & Pick<LogPorts, 'olderSegments' | 'makeRoom'>;
 
 export interface RollHooks {
   /**
-   * Called when all data in the old segment is durable. It is called once, before the new segment is ready (`landed`).
+   * Called when all data in the old segment is durable. It is called once, before the new segment is ready
+   * (`completed`).
    */
   oldSynced(): void;
   /** Called when the rollover has finished: the new segment `next` accepts writes, and the old segment is closed. */
@@ -24,7 +25,7 @@ export interface RollHooks {
   full(error: DiskError): void;
   /**
    * Called when a disk error has left the state of the log files unknown. This can happen even after the rollover was
-   * reported as finished (`landed`), if an operation that was still running on the thread pool then fails.
+   * reported as finished (`completed`), if an operation that was still running on the thread pool then fails.
    */
   failed(error: DiskError): void;
 }

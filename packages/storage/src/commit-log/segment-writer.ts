@@ -116,7 +116,7 @@ export class SegmentWriter {
 
   /**
    * Appends a batch as one frame. If this throws a `DiskError`, part of the frame may be in the file, and the caller
-   * must remove it with `cutBack`.
+   * must remove it with `truncatePartial`.
    */
   write(batch: BatchBuffer, mode: AppendMode): void {
     const bytes = frameBytes(batch.payloadBytes);

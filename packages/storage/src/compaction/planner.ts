@@ -4,7 +4,7 @@
  * The oldest run is called the bottom run. It is a single level of non-overlapping tables. The newer runs are called
  * upper runs. They are size-tiered: adjacent runs of similar size are merged.
  *
- * When the upper runs reach a fraction of the bottom run's size, a full compaction (`sweep` in the code) merges them
+ * When the upper runs reach a fraction of the bottom run's size, a full compaction merges them
  * into it. Each step merges one key range, so that the step is short and needs little disk space. The step then adds
  * that range to the `holes` of each upper table, the key ranges in which the table's entries are ignored. These ranges
  * show where to continue, so a full compaction survives a restart without any other state.
@@ -13,7 +13,7 @@
  * starts. If it is in the bottom run, it is rewritten on its own.
  *
  * If a full compaction lacks the space to finish, or needs a damaged table, individual tables are shrunk instead
- * (`covered.ts`).
+ * (`table-shrink.ts`).
  *
  * Invariant: the input runs of a step are adjacent in age, so every other run is newer or older than the whole output.
  */
@@ -62,7 +62,7 @@ export interface PlanOptions {
    * rewrite them for that purpose again, because that would drop nothing more.
    */
   readonly tried: ReadonlySet<number>;
-  /** Numbers of the tables that hold too little overwritten data to be worth rewriting (`covered.ts`). */
+  /** Numbers of the tables that hold too little overwritten data to be worth rewriting (`table-shrink.ts`). */
   readonly lean: ReadonlySet<number>;
   readonly requested: SweepRequest;
   /** Minimum total size of tombstones that triggers a full compaction while there is no bottom level yet. */

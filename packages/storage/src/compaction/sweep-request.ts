@@ -1,6 +1,6 @@
 /**
  * An explicit request for a full compaction, which merges sorted runs into the bottom run. It comes from an operator or
- * from the garbage check (`background/reclaimer.ts`).
+ * from the garbage check (`background/space-reclaimer.ts`).
  */
 import type { LiveTable, Run } from '../version/version.ts';
 import type { ForgetRule } from './forget-rule.ts';

@@ -116,7 +116,7 @@ function firstPosition(length: number): number {
 
 /**
  * Compares the bytes from position `at` on with the bytes `back` positions earlier. Returns the first position at which
- * they differ, or `most` if they are equal up to there.
+ * they differ, or `max` if they are equal up to there.
  */
 function matchEnd(bytes: DataView, back: number, at: number, most: number): number {
   let end = at;

@@ -19,8 +19,8 @@ export interface WorkerParts extends JobPorts {
 }
 
 /**
- * The resources of a job that writes tables. `known` is the engine-wide Bloom filter, to which the job adds the keys
- * that it writes.
+ * The resources of a job that writes tables. `keyFilter` is the engine-wide Bloom filter, to which the job adds the
+ * keys that it writes.
  */
 export interface TableParts extends WorkerParts {
   readonly known?: KnownKeys;

@@ -1,7 +1,7 @@
 /**
  * Reads a legacy checkpoint file (`docs/internals/formats/checkpoint.md`) one frame at a time. The file was durable
  * before it got its final name, so an invalid byte or a missing end frame is damage. These files are unrelated to
- * today's checkpoints, which are copies of a data directory (`../care/checkpoint.ts`).
+ * today's checkpoints, which are copies of a data directory (`../maintenance/checkpoint.ts`).
  */
 import { readU32 } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';

@@ -145,7 +145,7 @@ export class ManifestFile {
 
   /**
    * Writes an edit's frame, which `sync` then makes durable. The frame records that all earlier data was synced. After
-   * a `DiskError` part of it may be in the file, so call `cutBack`.
+   * a `DiskError` part of it may be in the file, so call `truncatePartial`.
    */
   async append(edit: VersionEdit): Promise<void> {
     const writer = new ByteWriter(512, FRAME_HEADER_BYTES);

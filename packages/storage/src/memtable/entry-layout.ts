@@ -3,11 +3,11 @@
  *
  *     u32  address (ref) of the older entry that this one replaced, 0 for none
  *     u32  low 32 bits of the number of the log batch that last wrote this entry
- *     u32  length of the engine key (24 bits) | room << 24 | dead << 31
+ *     u32  length of the engine key (24 bits) | capacity << 24 | dead << 31
  *     u32  length of the record
  *     engine key, record
  *
- * A nonzero `room` is the space reserved for the record, in units of `ROOM_UNIT_BYTES`. It lets patches change the
+ * A nonzero `capacity` is the space reserved for the record, in units of `ROOM_UNIT_BYTES`. It lets patches change the
  * record's length in place.
  *
  * Both the memtable and the flush job depend on this layout. The flush job scans the memtable's memory directly, in a
@@ -38,7 +38,7 @@ export function entryBytes(bytes: Uint8Array, at: number): number {
   return paddedBytes(ENTRY_HEAD_BYTES + entryKeyBytes(bytes, at) + recordBytes);
 }
 
-/** Returns the space reserved for the record, or 0 if it has no spare room. */
+/** Returns the space reserved for the record, or 0 if it has no spare capacity. */
 export function entryRoomBytes(bytes: Uint8Array, at: number): number {
   return ((bytes[at + 11] as number) & ROOM_MASK) * ROOM_UNIT_BYTES;
 }

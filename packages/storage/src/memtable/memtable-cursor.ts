@@ -2,7 +2,7 @@
  * Iterates over a memtable in key order.
  *
  * The memtable is a hash table, so its keys must be sorted first. This is done lazily, when the cursor enters a part
- * (`bucket-parts.ts`).
+ * (`ordered-key-index.ts`).
  *
  * A cursor without a snapshot shows the newest versions. It may miss keys that are added after its seek. A cursor with
  * a snapshot shows that snapshot's versions and is valid until the snapshot is closed.

@@ -4,12 +4,12 @@
  *
  * The index is sharded into 64 hash tables, which keeps each rehash short. With more shards, the headers of the hash
  * tables would not fit in the L1 cache. The top bits of a key's position on the hash ring select its shard. For scans,
- * the keys are also listed by part (`bucket-parts.ts`). The hash function has a secret seed
+ * the keys are also listed by part (`ordered-key-index.ts`). The hash function has a secret seed
  * (`key-hash.ts`), so clients cannot construct collisions.
  *
  * Invariants:
  * 1. An entry is overwritten in place only if all of the following hold:
- *    - The new record has the same padded size as the old one, or is made by a patch that fits into the entry's room.
+ *    - The new record has the same padded size as the old one, or is made by a patch that fits the entry's capacity.
  *    - No snapshot can read the entry: it was written by a log batch newer than `protectedBatch`.
  *    - The write can be undone (`BatchUndo`): the old record has been copied, or is in the commit log.
  * 2. A replaced entry stays in the arena, and the entry that replaced it links to it. A snapshot follows these links to
@@ -43,18 +43,18 @@ import { RefTable } from './ref-table.ts';
 
 const TABLE_BITS = 6;
 
-/** The room of a patched page is a multiple of this: a full leaf of the default size, with its record header. */
+/** The capacity of a patched page is a multiple of this: a full leaf of the default size, with its record header. */
 const PAGE_ROOM_BYTES = 1088;
 
-/** The most spare room that a patched head gets. */
+/** Maximum spare capacity of a patched head. */
 const HEAD_SPARE_BYTES = 512;
 
-/** Maximum number of keys per call to `fetch`. */
+/** Maximum number of keys per call to `prefetch`. */
 export const FETCH_KEYS = 64;
 
 /**
- * Scratch arrays for `fetch`. They are module constants so that V8 embeds their addresses in the compiled code, which
- * shortens the loops in `fetch`.
+ * Scratch arrays for `prefetch`. They are module constants so that V8 embeds their addresses in the compiled code,
+ * which shortens the loops in `prefetch`.
  */
 const HASHES = new Int32Array(FETCH_KEYS);
 const TABLES = new Uint8Array(FETCH_KEYS);
@@ -277,7 +277,8 @@ export class Memtable implements Undoable {
 
   /**
    * Applies a patch to `found`, the newest entry of its key. `patch.fits` must just have accepted that entry's record.
-   * Returns the entry of the result, which is a new one with spare room if the record could not be changed in place.
+   * Returns the entry of the result, which is a new one with spare capacity if the record could not be changed in
+   * place.
    */
   patch(found: number, patch: Patch, batch: number): number {
     const bytes = this.#arena.bytesOf(found);
@@ -466,8 +467,8 @@ export class Memtable implements Undoable {
 }
 
 /**
- * Returns the room for a record that a patch has outgrown. A page tends to grow until it is split, so it gets that much
- * at once. Many collections stay small, so a head's room only doubles.
+ * Returns the capacity for a record that a patch has outgrown. A page tends to grow until it is split, so it gets that
+ * much at once. Many collections stay small, so a head's capacity only doubles.
  */
 function roomFor(peakBytes: number, isPage: boolean): number {
   const wantedBytes = isPage ? peakBytes : peakBytes + Math.min(peakBytes, HEAD_SPARE_BYTES);

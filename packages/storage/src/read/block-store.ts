@@ -7,7 +7,7 @@
  *   is several times cheaper than sending them to the thread pool.
  * - The number of concurrent reads on the thread pool is limited.
  *
- * A loaded block is pinned in memory until its reader has used it (`hold`, `letGo`). The reader can therefore make
+ * A loaded block is pinned in memory until its reader has used it (`pin`, `unpin`). The reader can therefore make
  * progress even if the cache has no space for the block.
  */
 import { DamageError } from '@torc/base/errors';
@@ -249,7 +249,7 @@ export class BlockStore implements BlockSource {
   }
 
   async #readOnThePool(owner: BlockOwner, handle: BlockHandle): Promise<Uint8Array> {
-    // Limit the number of concurrent reads on the thread pool, as a semaphore would. `#onThePool` counts the slots in
+    // Limit the number of concurrent reads on the thread pool, as a semaphore would. `#poolReads` counts the slots in
     // use. If none is free, wait until a finishing read hands over its slot, which leaves the count unchanged.
     if (this.#onThePool < MAX_ON_THE_POOL) this.#onThePool += 1;
     else await new Promise<void>((resolve) => this.#poolWaits.push(resolve));
@@ -267,7 +267,7 @@ export class BlockStore implements BlockSource {
     }
   }
 
-  /** Pins a block until `letGo`, so that `peek` finds it even if the cache evicts it. */
+  /** Pins a block until `unpin`, so that `peek` finds it even if the cache evicts it. */
   hold({ owner, handle }: BlockWant, block: Uint8Array): void {
     const name = nameOf(owner, handle);
     const held = this.#held.get(name);

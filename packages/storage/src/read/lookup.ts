@@ -93,7 +93,7 @@ export class Lookup {
     return from === FROM_KEPT ? this.#parts.memtables.kept?.wordsOf(this.#cachedRef) : undefined;
   }
 
-  /** Implements `Engine.fetch`. */
+  /** Implements `Engine.prefetch`. */
   fetch(keys: readonly EngineKey[], count: number): void {
     this.#parts.memtables.active.memtable.fetch(keys, count);
     if (this.#wasNew) for (let i = 0; i < count; i += 1) this.#prefetchBelow(keys[i] as EngineKey);

@@ -1,7 +1,7 @@
 /**
  * A block source for a long scan on the event loop. Where the scan reads consecutive blocks of a table, it fetches a
  * large window on the thread pool, which saves a system call per block and never waits for the disk. Other blocks come
- * from `BlockStore.passing`. Nothing is cached, and a returned block is valid only until the next `peek`.
+ * from `BlockStore.uncached`. Nothing is cached, and a returned block is valid only until the next `peek`.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';

@@ -1,5 +1,5 @@
 /**
- * A pool of the large I/O buffers ("pieces") used to read and write whole tables. Without a pool, discarded buffers
+ * A pool of the large I/O buffers used to read and write whole tables. Without a pool, discarded buffers
  * would accumulate, because their memory is outside the JavaScript heap and rarely triggers garbage collection.
  *
  * A buffer may be returned to the pool only once, and must not be used afterwards. A buffer that is never returned is

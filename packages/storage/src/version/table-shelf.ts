@@ -25,7 +25,7 @@ export class Version {
   readonly runs: readonly Run[];
   readonly known: KnownKeys;
   /**
-   * The sorted runs that the Bloom filter `known` does not fully cover. That filter is shared by the engine's tables,
+   * The sorted runs that `keyFilter` does not fully cover. That Bloom filter is shared by the engine's tables,
    * and normally lets a lookup of an absent key skip all of them. The runs listed here must be searched even if it
    * reports the key as absent.
    */
@@ -66,7 +66,7 @@ export class TableShelf {
   #current: Version;
 
   /**
-   * `gone` receives a table's number when the table has been closed, after its last reader has finished. `removed`
+   * `onClosed` receives a table's number when the table has been closed, after its last reader has finished. `removed`
    * receives the path of a table file that is no longer needed, and must delete that file in the background.
    */
   constructor(ports: ShelfPorts, known: KnownKeys, gone: (number: number) => void, removed: (path: string) => void) {
@@ -113,7 +113,7 @@ export class TableShelf {
   }
 
   /**
-   * Opens a table before it is added to the manifest, so that an unreadable table is never added. `known` is the
+   * Opens a table before it is added to the manifest, so that an unreadable table is never added. `keyFilter` is the
    * engine-wide Bloom filter to which the table's keys were added.
    */
   prepare(number: number, known?: KnownKeys): Table {

@@ -13,7 +13,7 @@ import { JobPace } from '../../src/jobs/job-pace.ts';
 
 const AT_EASE = { runs: 4, wantsRoom: false, isAwaited: false };
 
-test('a compaction has no limit before writers are slowed, nor on a full disk, and its whole rate when awaited', () => {
+test('compaction is unthrottled at 10 runs or on a full disk, and gets its full rate when awaited', () => {
   assert.equal(compactionRate(1000, 0.25, AT_EASE), 250);
   assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, runs: 8 }), 600);
   assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, runs: 10 }), 0);
@@ -27,7 +27,7 @@ for (const [job, word, ownRate] of [
   ['compaction', CONTROL_RATE, undefined],
   ['scrub', CONTROL_SCRUB_RATE, 1000],
 ] as const) {
-  test(`a running ${job} takes a new share without paying again for its past, and nobody asks after its end`, async () => {
+  test(`a running ${job} applies a new rate only to later bytes, and stops polling when it ends`, async () => {
     const scheduler = new Scheduler();
     const clock = new SimClock(scheduler);
     const control = new SharedArrayBuffer(CONTROL_BYTES);

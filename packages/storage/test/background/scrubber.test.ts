@@ -13,7 +13,7 @@ import { ScrubBench } from './scrub-bench.ts';
 
 const FAST = 1 << 30;
 
-test('a round begins a minute after the start and an hour after the round before, oldest table first', async () => {
+test('the scrubber starts a minute after startup and repeats hourly, least recently checked table first', async () => {
   const bench = new ScrubBench(FAST);
   for (const number of [2, 1, 3]) await bench.add(number);
   await bench.pass(SCRUB_FIRST_MS - 1000);
@@ -37,7 +37,7 @@ test('a round begins a minute after the start and an hour after the round before
   assert.equal(bench.scrubber.report.rounds, 2);
 });
 
-test('at a rate of 0 it only runs when asked, and then without a limit', async () => {
+test('with a scrub rate of 0, the scrubber runs only on request', async () => {
   const bench = new ScrubBench(0);
   await bench.add(1);
   await bench.pass(10 * SCRUB_PAUSE_MS);
@@ -48,7 +48,7 @@ test('at a rate of 0 it only runs when asked, and then without a limit', async (
   assert.deepEqual(bench.asked, [1]);
 });
 
-test('it keeps to its rate', async () => {
+test('the scrubber reads at its configured rate', async () => {
   const bench = new ScrubBench(20_000);
   await bench.add(1, 2000);
   const bytes = fileBytes(bench.directory.disk, tableName(1));
@@ -62,7 +62,7 @@ test('it keeps to its rate', async () => {
   bench.scrubber.stop();
 });
 
-test('damaged blocks are marked with their keys, once; the rest of the table is gone on with', async () => {
+test('the scrubber marks the key range of each damaged block once, and checks the rest of the table', async () => {
   const bench = new ScrubBench(0);
   for (const number of [1, 2]) await bench.add(number);
   const table = bench.shelf.table(1) as Table;
@@ -84,7 +84,7 @@ test('damaged blocks are marked with their keys, once; the rest of the table is 
   assert.deepEqual([again.damagedBlocks, again.rounds], [2, 2]);
 });
 
-test('a table that does not open any more is damaged as a whole', async () => {
+test('a table that no longer opens has its whole key range marked as damaged', async () => {
   const bench = new ScrubBench(0);
   await bench.add(1);
   const size = fileBytes(bench.directory.disk, tableName(1));
@@ -93,7 +93,7 @@ test('a table that does not open any more is damaged as a whole', async () => {
   assert.deepEqual(bench.marks, [{ number: 1, range: rangeOfTable(bench.shelf.table(1) as Table) }]);
 });
 
-test('damage where no entry counts is not marked', async () => {
+test('a damaged block that holds only obsolete keys is counted but not marked', async () => {
   const bench = new ScrubBench(0);
   await bench.add(1);
   const { manifest, disk } = bench.directory;
@@ -107,7 +107,7 @@ test('damage where no entry counts is not marked', async () => {
   assert.deepEqual([report.damagedBlocks, bench.marks.length], [1, 0]);
 });
 
-test('what the disk refuses is counted and tried again in the next round, and is no damage', async () => {
+test('a disk error counts as a scrub failure, not as damage, and the next round retries the table', async () => {
   const bench = new ScrubBench(0);
   for (const number of [1, 2]) await bench.add(number);
   bench.directory.disk.faults.failNth('open', 1);
@@ -120,7 +120,7 @@ test('what the disk refuses is counted and tried again in the next round, and is
   assert.deepEqual(bench.asked, [1, 2, 1, 2]);
 });
 
-test('a table that comes while a round runs is of the next round', async () => {
+test('a table added during a scrub round is checked in the next round', async () => {
   const bench = new ScrubBench(200_000);
   await bench.add(1, 2000);
   const running = bench.scrubber.scrubAll();
@@ -134,7 +134,7 @@ test('a table that comes while a round runs is of the next round', async () => {
   bench.scrubber.stop();
 });
 
-test('a table that is compacted away under the scrub keeps its file until the scrub has left it', async () => {
+test('a table that is compacted away during its scrub keeps its file until that scrub ends', async () => {
   const bench = new ScrubBench(200_000);
   await bench.add(1, 2000);
   await bench.add(3);
@@ -150,7 +150,7 @@ test('a table that is compacted away under the scrub keeps its file until the sc
   bench.scrubber.stop();
 });
 
-test('after stop nothing is marked, nothing begins, and what runs ends when the control says so', async () => {
+test('a stopped scrubber aborts its job promptly, marks nothing and starts no new round', async () => {
   const bench = new ScrubBench(1000);
   await bench.add(1, 2000);
   bench.directory.disk.flipBit(tableName(1), 100, 0);

@@ -83,7 +83,7 @@ class Run {
   }
 }
 
-test('random programs: the newest block or none, within the limit, and what is read stays as it is', () => {
+test('under random operations the cache stays within its limit and never returns a stale or changed block', () => {
   fc.assert(
     fc.property(steps, (script) => {
       const run = new Run();
@@ -103,7 +103,7 @@ test('random programs: the newest block or none, within the limit, and what is r
   );
 });
 
-test('blocks with the same hash are told apart, and removed one by one', () => {
+test('blocks with colliding hashes are found and removed independently', () => {
   const byHash = new Map<number, [number, number]>();
   const pairs: [number, number][][] = [];
   for (let n = 0; n < 300_000; n += 1) {
@@ -129,7 +129,7 @@ test('blocks with the same hash are told apart, and removed one by one', () => {
   assert.equal(cache.count, 0);
 });
 
-test('two blocks of one table with the same hash are told apart', () => {
+test('two blocks of one table with colliding hashes are distinguished', () => {
   const low = 5 * 4096;
   const high = 2 ** 32 + ((low ^ 0xc2b2ae3d) >>> 0);
   assert.equal(blockHash(3, low), blockHash(3, high));
@@ -141,7 +141,7 @@ test('two blocks of one table with the same hash are told apart', () => {
   assert.deepEqual(cache.get(3, high), Uint8Array.of(2));
 });
 
-test('hashes of neighbouring offsets spread over tables and places', () => {
+test('the hashes of adjacent block offsets spread evenly over index shards and slots', () => {
   const top = new Set<number>();
   const low = new Set<number>();
   for (let n = 0; n < 4096; n += 1) {

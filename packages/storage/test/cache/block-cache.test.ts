@@ -19,7 +19,7 @@ function present(cache: BlockCache, table: number, blocks: number): number[] {
   return found;
 }
 
-test('a scan of cold blocks, however long, does not evict what was asked for twice', () => {
+test('a long scan of cold blocks does not evict blocks that had a cache hit', () => {
   const cache = cacheFor(100);
   for (let n = 0; n < 60; n += 1) cache.put(1, n, BLOCK);
   assert.equal(present(cache, 1, 60).length, 60);
@@ -28,7 +28,7 @@ test('a scan of cold blocks, however long, does not evict what was asked for twi
   assert.equal(cache.evictions, 10_060 - 100);
 });
 
-test('in probation the first to come is the first to leave, and a hit saves a block', () => {
+test('blocks without a cache hit are evicted in FIFO order, and a hit protects a block', () => {
   const cache = cacheFor(10);
   for (let n = 0; n < 10; n += 1) cache.put(1, n, BLOCK);
   cache.get(1, 3);
@@ -36,7 +36,7 @@ test('in probation the first to come is the first to leave, and a hit saves a bl
   assert.deepEqual(present(cache, 1, 15), [3, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
 });
 
-test('what protected has no room for goes back to probation, the longest unasked first', () => {
+test('when the protected LRU segment overflows, its least recently used blocks are evicted first', () => {
   const cache = cacheFor(10);
   for (let n = 0; n < 10; n += 1) cache.put(1, n, BLOCK);
   // The protected segment holds eight blocks, so blocks 0 and 1 are demoted to the probation segment.
@@ -46,7 +46,7 @@ test('what protected has no room for goes back to probation, the longest unasked
   assert.deepEqual(present(cache, 1, 12), [2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
 });
 
-test('a block above an eighth of the limit does not come in; one at it does', () => {
+test('a block is cached only if it takes at most an eighth of the cache limit', () => {
   const limit = 8 * CHARGE;
   const cache = new BlockCache(limit);
   assert.ok(cache.put(1, 0, BLOCK) !== undefined);
@@ -57,7 +57,7 @@ test('a block above an eighth of the limit does not come in; one at it does', ()
   assert.equal(none.bytes, 0);
 });
 
-test('a dropped table leaves nothing, and touches no other', () => {
+test('dropping a table removes all of its cached blocks and no others', () => {
   const cache = cacheFor(200);
   for (let n = 0; n < 100; n += 1) {
     cache.put(1, n, BLOCK);
@@ -72,7 +72,7 @@ test('a dropped table leaves nothing, and touches no other', () => {
   assert.equal(cache.evictions, 0);
 });
 
-test('the blocks of dropped tables leave a few at once, and then one for each that comes', () => {
+test('blocks of dropped tables are removed up to a limit per turn, then one per insertion', () => {
   const cache = cacheFor(4 * DROPS_PER_TURN);
   for (const table of [1, 2, 3]) for (let n = 0; n < DROPS_PER_TURN; n += 1) cache.put(table, n, BLOCK);
   cache.dropTable(1);
@@ -83,7 +83,7 @@ test('the blocks of dropped tables leave a few at once, and then one for each th
   for (const table of [3, 4]) assert.equal(present(cache, table, DROPS_PER_TURN).length, DROPS_PER_TURN);
 });
 
-test('no block is evicted while a dropped table has one', () => {
+test('no live block is evicted while blocks of a dropped table remain', () => {
   const cache = cacheFor(4 * DROPS_PER_TURN);
   for (let n = 0; n < DROPS_PER_TURN; n += 1) cache.put(1, n, BLOCK);
   for (let n = 0; n < 3 * DROPS_PER_TURN; n += 1) cache.put(2, n, BLOCK);
@@ -93,7 +93,7 @@ test('no block is evicted while a dropped table has one', () => {
   assert.equal(present(cache, 1, DROPS_PER_TURN).length, DROPS_PER_TURN);
 });
 
-test('a smaller limit evicts at once, the cold first', () => {
+test('lowering the limit evicts blocks immediately, cold blocks first', () => {
   const cache = cacheFor(100);
   for (let n = 0; n < 100; n += 1) cache.put(1, n, BLOCK);
   for (let n = 0; n < 20; n += 1) cache.get(1, n);
@@ -103,7 +103,7 @@ test('a smaller limit evicts at once, the cold first', () => {
   assert.equal(present(cache, 1, 20).length, 20);
 });
 
-test('buffers are used again only after the turn', () => {
+test('the buffer of an evicted block is reused only after the event-loop turn ends', () => {
   const cache = cacheFor(64);
   const buffers = new Set<ArrayBufferLike>();
   let n = 0;
@@ -118,7 +118,7 @@ test('buffers are used again only after the turn', () => {
   assert.equal(turn(4), 0, 'those of the turn before');
 });
 
-test('spares of sizes that nobody asks for make way', () => {
+test('a full buffer pool releases spare buffers of unused sizes to hold a new size', () => {
   const memory = new BlockMemory(false, () => assert.fail('so small a limit has no slabs'));
   memory.resize(10_000);
   for (let n = 0; n < 9; n += 1) memory.retire(memory.take(1024));
@@ -131,7 +131,7 @@ test('spares of sizes that nobody asks for make way', () => {
   assert.equal(memory.take(2040).buffer, large.buffer);
 });
 
-test('of spares of several sizes each makes way in turn', () => {
+test('a shrinking buffer pool releases spare buffers from each size class in rotation', () => {
   const memory = new BlockMemory(false, () => assert.fail('so small a limit has no slabs'));
   memory.resize(12_000);
   const lengths = [1024, 1024, 1024, 1024, 2048, 2048, 2048];
@@ -145,7 +145,7 @@ test('of spares of several sizes each makes way in turn', () => {
   assert.equal(memory.bytes, before - 3 * 1024);
 });
 
-test('a turn in which many blocks leave makes no buffers once the cache has seen one like it', () => {
+test('after a burst of evictions the buffer pool grows, so that repeated bursts allocate nothing', () => {
   const cache = cacheFor(256);
   const buffers = new Set<ArrayBufferLike>();
   let n = 0;
@@ -167,7 +167,7 @@ test('a turn in which many blocks leave makes no buffers once the cache has seen
   assert.ok(cache.count >= 255, `${cache.count} blocks: short turns give the room back`);
 });
 
-test('a buffer has room for its block and is at most a sixteenth larger', () => {
+test('a buffer fits its block and is at most a sixteenth larger', () => {
   for (let length = 0; length < 70_000; length += 1) {
     const size = sizeFor(length);
     assert.ok(size >= length && (length < 256 ? size === 256 : size <= length * (1 + 1 / 16)), `${length}: ${size}`);

@@ -20,7 +20,7 @@ function buffersOf(cache: BlockCache, tables: readonly number[]): Set<ArrayBuffe
   return new Set(blocks.flatMap((block) => (block === undefined ? [] : [block.buffer])));
 }
 
-test('blocks share buffers, and a scan of cold blocks evicts none that was asked for twice', () => {
+test('blocks share slabs, and a scan of cold blocks evicts no block that had a cache hit', () => {
   const cache = new BlockCache(LIMIT);
   const fill = (table: number, blocks: number): void => {
     for (let offset = 0; offset < blocks; offset += 1) {
@@ -35,7 +35,7 @@ test('blocks share buffers, and a scan of cold blocks evicts none that was asked
   assert.ok(buffersOf(cache, [1, 4, 5]).size < cache.count / (SLAB_CELLS / 2));
 });
 
-test('a smaller limit gives whole slabs back, and keeps most blocks that it has room for', () => {
+test('halving the limit of a slab-backed cache keeps more than a third of its blocks', () => {
   const cache = new BlockCache(LIMIT);
   for (let offset = 0; offset < OFFSETS; offset += 1) cache.put(1, offset, blockOf(1, offset));
   for (let offset = 0; offset < OFFSETS; offset += 2) cache.get(1, offset);
@@ -44,7 +44,7 @@ test('a smaller limit gives whole slabs back, and keeps most blocks that it has 
   assert.ok(cache.count > count / 3, `${cache.count} of ${count}`);
 });
 
-test('random programs: the right block or none, and the buffers in use are all counted', () => {
+test('under random operations the cache never returns a wrong block and accounts for all its buffers', () => {
   const step = fc.record({
     kind: fc.constantFrom('put', 'put', 'put', 'turn', 'drop', 'resize'),
     table: fc.nat(2),

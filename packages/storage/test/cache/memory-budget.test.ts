@@ -27,7 +27,7 @@ function make(totalBytes: number, memtableShareBytes: number) {
   return { block, record, budget: new MemoryBudget(totalBytes, memtableShareBytes, block, record) };
 }
 
-test('the caches get what memtables and pinned bytes leave, three to one', () => {
+test('the block and record caches split the memory left by memtables and pinned bytes 3 to 1', () => {
   const { block, record, budget } = make(512 * MIB, 192 * MIB);
   assert.equal(block.bytes, 240 * MIB);
   assert.equal(record.bytes, 80 * MIB);
@@ -42,7 +42,7 @@ test('the caches get what memtables and pinned bytes leave, three to one', () =>
   assert.equal(report.over, false);
 });
 
-test('memtables below their share change nothing; above it the caches give way', () => {
+test('the caches shrink only when memtables exceed their reserved share', () => {
   const { block, budget } = make(512 * MIB, 192 * MIB);
   budget.setMemtables(10 * MIB);
   assert.equal(block.resizes, 1);
@@ -50,7 +50,7 @@ test('memtables below their share change nothing; above it the caches give way',
   assert.equal(block.bytes, 234 * MIB);
 });
 
-test('too small a budget: the caches keep their floors and the report says by how much it is over', () => {
+test('if the budget is too small, the caches keep their minimum sizes and the excess is reported', () => {
   const { block, record, budget } = make(256 * MIB, 64 * MIB);
   budget.setPinned(1000 * MIB);
   assert.equal(block.bytes, 8 * MIB);
@@ -62,13 +62,13 @@ test('too small a budget: the caches keep their floors and the report says by ho
   assert.equal(block.bytes, 144 * MIB);
 });
 
-test('bytes that come and go within a step resize the caches once', () => {
+test('small fluctuations of the pinned bytes resize the caches at most once', () => {
   const { block, budget } = make(512 * MIB, 192 * MIB);
   for (let n = 0; n < 1000; n += 1) budget.setPinned((n % 8) * MIB);
   assert.ok(block.resizes <= 2, `${block.resizes} resizes`);
 });
 
-test('whatever changes, the sum of all limits is within the budget, or the caches are at their floors', () => {
+test('after any changes, the limits add up to at most the budget unless the caches are at their minimum', () => {
   const size = fc.nat(300 * MIB);
   fc.assert(
     fc.property(size, size, fc.array(fc.tuple(fc.boolean(), size), { maxLength: 30 }), (total, share, changes) => {
@@ -93,13 +93,13 @@ test('whatever changes, the sum of all limits is within the budget, or the cache
   );
 });
 
-test('of a node’s memory a part is not counted out: for the runtime, and what jobs keep', () => {
+test('the budget excludes an allowance for the runtime and for the buffers of background jobs', () => {
   assert.equal(countedBytes(64 * MIB), (64 - 16 - 4) * MIB);
   assert.equal(countedBytes(4096 * MIB), (4096 - 128 - 4) * MIB);
   assert.equal(countedBytes(16 * MIB), (16 - 4 - 1) * MIB);
 });
 
-test('with real caches, what they hold follows the limits', () => {
+test('a real block cache shrinks when the budget lowers its limit', () => {
   const block = new BlockCache(0);
   const record = new RecordCache(0);
   const budget = new MemoryBudget(8 * MIB, 2 * MIB, block, record);

@@ -71,7 +71,7 @@ class Run {
 }
 
 for (const [which, hashing] of hashings.entries()) {
-  test(`random programs, hashing ${which}: the newest record or none, within the limit`, () => {
+  test(`random operations never return a stale record or exceed the limit (hash function ${which})`, () => {
     fc.assert(
       fc.property(steps, (script) => {
         const run = new Run(hashing);

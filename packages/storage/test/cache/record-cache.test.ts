@@ -25,7 +25,7 @@ function has(cache: RecordCache, name: string): boolean {
   return cache.find(key, aim(name)) !== 0;
 }
 
-test('what is asked for again and again stays while ten times the cache passes by', () => {
+test('frequently read records stay cached while ten times the capacity is inserted', () => {
   const cache = new RecordCache(MIB);
   for (let n = 0; n < 50; n += 1) {
     put(cache, `before ${n}`, 100);
@@ -41,7 +41,7 @@ test('what is asked for again and again stays while ten times the cache passes b
   assert.ok(cache.bytes > 0.8 * MIB && cache.bytes <= MIB);
 });
 
-test('where everything is asked for there is progress all the same: the newest is always there', () => {
+test('a new record is cached even if every cached record was recently read', () => {
   const cache = new RecordCache(256 * 1024);
   for (let n = 0; n < 20_000; n += 1) {
     put(cache, `key ${n}`, 50 + (n % 300));
@@ -50,7 +50,7 @@ test('where everything is asked for there is progress all the same: the newest i
   assert.ok(cache.count > 500);
 });
 
-test('the mark is cleared when an entry stays: asked for once, it goes the next time', () => {
+test('a record that was read only once is eventually evicted', () => {
   const cache = new RecordCache(MIB);
   put(cache, 'once', 100);
   assert.ok(has(cache, 'once'));
@@ -58,7 +58,7 @@ test('the mark is cleared when an entry stays: asked for once, it goes the next 
   assert.ok(!has(cache, 'once'));
 });
 
-test('a record whose entry is above an eighth of a chunk is not kept, and what stood there has left', () => {
+test('a record larger than an eighth of a chunk is not cached, and evicts the old record of its key', () => {
   const cache = new RecordCache(MIB);
   const limit = MIB / 8 / 8 - 16 - 6 - 3;
   put(cache, 'key', 10);
@@ -68,7 +68,7 @@ test('a record whose entry is above an eighth of a chunk is not kept, and what s
   assert.ok(!has(cache, 'key'));
 });
 
-test('a removed key does not come back when its chunk is emptied, nor an older record of a key', () => {
+test('reusing a chunk does not resurrect a removed key or an overwritten record', () => {
   const cache = new RecordCache(64 * 1024);
   for (let n = 0; n < 300; n += 1) {
     put(cache, 'gone', 40);
@@ -87,7 +87,7 @@ test('a removed key does not come back when its chunk is emptied, nor an older r
   assert.ok(!cache.remove(key, aim('gone')));
 });
 
-test('resizing down keeps the newest, to nothing keeps nothing, and up again works', () => {
+test('shrinking the cache keeps the newest records, and it works again after a resize to zero and back', () => {
   const cache = new RecordCache(16 * MIB);
   for (let n = 0; n < 50_000; n += 1) put(cache, `key ${n}`, 200);
   assert.ok(cache.bytes > 10 * MIB);
@@ -104,7 +104,7 @@ test('resizing down keeps the newest, to nothing keeps nothing, and up again wor
   assert.ok(has(cache, 'a'));
 });
 
-test('tables grown by small records become small again when large ones come', () => {
+test('the hash index shrinks again when large records replace many small ones', () => {
   const cache = new RecordCache(4 * MIB);
   for (let n = 0; n < 100_000; n += 1) {
     put(cache, `small ${n}`, 1);

@@ -17,7 +17,7 @@ function batchesIn(world: World, segment: number): number {
   return frameOffsets(world.disk, logName(segment)).length - 1;
 }
 
-test('what is open when a boundary is drawn stands before it; what is appended meanwhile behind it', async () => {
+test('entries appended before a segment boundary go to the old segment, and later ones to the new', async () => {
   const events = new Events();
   const world = new World(SLOW);
   const { log } = openLog(world, { listener: events });
@@ -40,7 +40,7 @@ test('what is open when a boundary is drawn stands before it; what is appended m
   assert.deepEqual(openLog(world).lines, ['a=1', 'b=2']);
 });
 
-test('a boundary waits for the batch whose sync is on the pool', async () => {
+test('a segment boundary waits for a sync that is running on the thread pool', async () => {
   const world = new World(SLOW);
   const { log } = openLog(world);
   append(log, 'a=1');
@@ -56,7 +56,7 @@ test('a boundary waits for the batch whose sync is on the pool', async () => {
   assert.deepEqual([drawn, log.segment, batchesIn(world, 1)], [2, 2, 2]);
 });
 
-test('a roll costs the turn no sync, of a file or of the directory', async () => {
+test('a segment rollover syncs no file or directory on the event loop', async () => {
   const world = new World(SLOW);
   const counter = new SyncCounter(world.disk);
   const { log } = openLog(world, { ports: { ...world.ports(), disk: counter }, segmentBytes: 500 });
@@ -70,7 +70,7 @@ test('a roll costs the turn no sync, of a file or of the directory', async () =>
   assert.equal(counter.directoriesLater, log.segment - 1);
 });
 
-test('at every moment of a roll, who cannot wait has it ended in the turn, and nothing is lost or written twice', async () => {
+test('commitNow completes a rollover at any stage, without losing or duplicating entries', async () => {
   for (let ms = 0; ms < 60; ms += 3) {
     const events = new Events();
     const world = new World(SLOW);
@@ -91,7 +91,7 @@ test('at every moment of a roll, who cannot wait has it ended in the turn, and n
   }
 });
 
-test('a boundary in the turn while one is on its way: both are drawn', async () => {
+test('boundaryNow during a pending boundaryLater starts a second new segment', async () => {
   const world = new World(SLOW);
   const { log } = openLog(world);
   append(log, 'a=1');
@@ -103,7 +103,7 @@ test('a boundary in the turn while one is on its way: both are drawn', async () 
   assert.deepEqual([batchesIn(world, 1), batchesIn(world, 2)], [1, 1]);
 });
 
-test('without room for the next segment the roll is owed: batches are refused until there is room', async () => {
+test('if there is no disk space for the next segment, batches are refused until there is', async () => {
   const events = new Events();
   const world = new World(SLOW);
   const { log } = openLog(world, { listener: events });
@@ -132,7 +132,7 @@ test('without room for the next segment the roll is owed: batches are refused un
   assert.deepEqual(openLog(world).lines, ['a=1', 'd=4']);
 });
 
-test('who waits for a boundary is told when the log stops or closes', async () => {
+test('a pending segment boundary settles when the log fails or closes', async () => {
   const stopped = new World(SLOW);
   const { log } = openLog(stopped);
   append(log, 'a=1');

@@ -35,7 +35,7 @@ function refuses(from: DiskImage, change: (world: World) => void, path: string, 
   assert.equal(world.disk.digest(), before, `${what}: a refusal changes nothing on the disk`);
 }
 
-test('a flipped bit in any byte below a later frame’s synced offset is damage at the frame it hit', () => {
+test('a flipped bit in a frame that a later frame records as synced is reported as damage at that frame', () => {
   const path = logName(1);
   const offsets = frameOffsets(World.from(ONE).disk, path);
   assert.equal(offsets.length, BATCHES.length + 1);
@@ -57,7 +57,7 @@ test('several damaged frames are reported at the first of them', () => {
   refuses(ONE, change, path, offsets[1] as number, 'two frames');
 });
 
-test('a flipped bit in the header of any segment is damage at byte 0', () => {
+test('a flipped bit in the header of any segment is reported as damage at byte 0', () => {
   for (let number = 1; number <= BATCHES.length; number += 1) {
     for (let at = 0; at < FILE_HEADER_BYTES; at += 1) {
       refuses(
@@ -71,7 +71,7 @@ test('a flipped bit in the header of any segment is damage at byte 0', () => {
   }
 });
 
-test('a segment with a successor is durable to its end: damage or loss anywhere in it is damage', () => {
+test('a flipped bit or a truncation in any segment but the last is reported as damage', () => {
   for (let number = 1; number < BATCHES.length; number += 1) {
     const path = logName(number);
     const { length } = contents(World.from(MANY).disk, path);
@@ -83,13 +83,13 @@ test('a segment with a successor is durable to its end: damage or loss anywhere 
   }
 });
 
-test('a missing segment, first or in the middle, is damage that names it', () => {
+test('a missing first or middle segment is reported as damage, with its file name', () => {
   for (let number = 1; number < BATCHES.length; number += 1) {
     refuses(MANY, ({ disk }) => disk.remove(logName(number)), logName(number), 0, `segment ${number}`);
   }
 });
 
-test('a segment put in the place of another is damage', () => {
+test('a segment overwritten with a copy of another is reported as damage', () => {
   const change = ({ disk }: World): void => {
     const bytes = contents(disk, logName(1));
     tamper(disk, logName(2), (file) => file.truncate(0));
@@ -100,7 +100,7 @@ test('a segment put in the place of another is damage', () => {
   assert.throws(() => openLog(world), DamageError);
 });
 
-test('after a clean close even the last batch is vouched for', async () => {
+test('after a clean close, a flipped bit in the last batch is reported as damage', async () => {
   const world = new World();
   const { log } = openLog(world);
   appendEach(log, BATCHES);

@@ -57,11 +57,11 @@ function salvaged(world: World): World {
   return trial;
 }
 
-test('a value full of frames of another log is one value, torn or whole', () => {
+test('recovery never replays frames of another log that are embedded in a value', () => {
   judgeTorn(forged('another'));
 });
 
-test('a copy of the log’s own earlier bytes in a value is not read as frames of a later file', () => {
+test('recovery does not replay frames of an earlier segment that are embedded in a value', () => {
   const world = new World({ seed: 'victim' });
   const { log } = openLog(world);
   append(log, 'a=1');
@@ -77,7 +77,7 @@ test('a copy of the log’s own earlier bytes in a value is not read as frames o
   assert.deepEqual(openLog(torn).lines, ['a=1']);
 });
 
-test('the nonce differs from file to file, and from start to start', () => {
+test('every log segment gets a different nonce, also across restarts', () => {
   const headers = new Set<string>();
   const world = new World();
   for (let life = 0; life < 5; life += 1) {

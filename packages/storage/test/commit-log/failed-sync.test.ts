@@ -41,9 +41,9 @@ async function assertStopped(world: World, log: CommitLog, events: Events): Prom
 }
 
 for (const cruelty of [0, 1]) {
-  const where = cruelty === 0 ? 'in the turn' : 'on the pool';
+  const where = cruelty === 0 ? 'inline' : 'on the thread pool';
   for (const how of SYNC_FAILURES) {
-    test(`after a sync that failed ${where} (${how}) the log is stopped for good`, async () => {
+    test(`a sync that fails ${where} (${how}) stops the log permanently`, async () => {
       const events = new Events();
       const world = new World({ cruelty });
       const { log } = openLog(world, { listener: events });
@@ -76,7 +76,7 @@ test('a write that fails with an error other than a full disk stops the log', as
   await assertStopped(world, log, events);
 });
 
-test('what was gathered while the failing sync was on the pool is never written', async () => {
+test('entries appended while a failing sync runs on the thread pool are never written', async () => {
   const events = new Events();
   const world = new World({ cruelty: 1, faults: { laterMs: [10, 10] } });
   const { log } = openLog(world, { listener: events });
@@ -90,7 +90,7 @@ test('what was gathered while the failing sync was on the pool is never written'
 });
 
 for (const how of SYNC_FAILURES) {
-  test(`a sync that fails (${how}) while a segment is rolled over a sync on the pool stops the log`, async () => {
+  test(`a failed sync (${how}) of a full segment stops the log while another sync is in flight`, async () => {
     const events = new Events();
     const world = new World({ cruelty: 1, faults: { laterMs: [10, 10] } });
     const { log } = openLog(world, { listener: events, segmentBytes: 200 });
@@ -103,7 +103,7 @@ for (const how of SYNC_FAILURES) {
     await assertStopped(world, log, events);
   });
 
-  test(`a sync that fails (${how}) when a roll on the pool is ended in the turn stops the log`, async () => {
+  test(`a failed sync (${how}) stops the log when commitNow completes an asynchronous rollover`, async () => {
     // At 5 ms the thread pool is syncing the old segment, and at 15 ms the new one.
     for (const ms of [5, 15]) {
       const events = new Events();
@@ -123,7 +123,7 @@ for (const how of SYNC_FAILURES) {
     }
   });
 
-  test(`a sync that fails (${how}) in the turn ends the roll on the pool, which would vouch for what is lost`, async () => {
+  test(`a failed inline sync (${how}) cancels a pending rollover, so no new segment appears`, async () => {
     const events = new Events();
     const world = new World({ cruelty: 1, faults: { laterMs: [10, 10] } });
     const { log } = openLog(world, { listener: events });
@@ -140,7 +140,7 @@ for (const how of SYNC_FAILURES) {
     openLog(world);
   });
 
-  test(`a sync that fails (${how}) when a boundary is drawn in the turn stops the log`, async () => {
+  test(`a failed sync (${how}) in boundaryNow stops the log`, async () => {
     const events = new Events();
     const world = new World({ cruelty: 1, faults: { laterMs: [10, 10] } });
     const { log } = openLog(world, { listener: events });

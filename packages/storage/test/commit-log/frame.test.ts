@@ -61,7 +61,7 @@ function seal(drawn: Drawn): { bytes: Uint8Array; end: number } {
   return { bytes, end };
 }
 
-test('a file header comes back as it was written', () => {
+test('a file header round-trips through its encoding', () => {
   fc.assert(
     fc.property(headers, (header) => {
       const bytes = new Uint8Array(FILE_HEADER_BYTES);
@@ -71,7 +71,7 @@ test('a file header comes back as it was written', () => {
   );
 });
 
-test('a file header with any bit flipped, cut short, or of the other kind of file is refused with a reason', () => {
+test('a file header with a flipped bit, truncated, or of another file kind is rejected with a reason', () => {
   const numbers = { number: 7, nonceLow: 1, nonceHigh: 2, previousBytes: 3, firstBatch: 4, olderBytes: 5 };
   const header: FileHeader = { kind: 'log', ...numbers };
   const bytes = new Uint8Array(FILE_HEADER_BYTES);
@@ -87,7 +87,7 @@ test('a file header with any bit flipped, cut short, or of the other kind of fil
   assert.equal(typeof decodeFileHeader(bytes, 'checkpoint'), 'string');
 });
 
-test('a frame comes back as it was sealed, padded with zeros to a multiple of eight', () => {
+test('a frame round-trips, and is zero-padded to a multiple of eight bytes', () => {
   fc.assert(
     fc.property(frames, (drawn) => {
       const { bytes, end } = seal(drawn);
@@ -103,7 +103,7 @@ test('a frame comes back as it was sealed, padded with zeros to a multiple of ei
   );
 });
 
-test('a frame with any bit flipped, padding included, is not a frame', () => {
+test('a frame with any flipped bit, including in its padding, is rejected', () => {
   const drawn: Drawn = {
     payload: Uint8Array.of(1, 2, 3),
     start: 8,
@@ -121,7 +121,7 @@ test('a frame with any bit flipped, padding included, is not a frame', () => {
   }
 });
 
-test('a frame read with the seed of another file, or past the end of the bytes, is not a frame', () => {
+test('a frame is rejected if it is truncated or read with the checksum seed of another file', () => {
   fc.assert(
     fc.property(frames, u32, fc.nat(), (drawn, otherSeed, cut) => {
       const { bytes, end } = seal(drawn);
@@ -160,7 +160,7 @@ function entryOf(kind: number, change: number, key: string, record: string): Uin
   return bytes;
 }
 
-test('entries are these bytes: the change stands above the kind, and 0 is what old logs have there', () => {
+test('log entries encode to the expected bytes, and entries of old logs decode with change code 0', () => {
   for (const [entry, hex] of [
     [entryOf(ENTRY_WHOLE, SAME_VALUES, 'ab', 'xyz'), '0200000103000000616278797a'],
     [entryOf(ENTRY_WHOLE, ADDS_VALUE, 'ab', 'xyz'), '0200001103000000616278797a'],
@@ -176,7 +176,7 @@ test('entries are these bytes: the change stands above the kind, and 0 is what o
   assert.deepEqual(sink.lines, ['0 ab=xyz']);
 });
 
-test('entries come back in order; a payload cut anywhere, or with bytes left over, does not parse', () => {
+test('entries decode in order, and a truncated payload or trailing bytes are rejected', () => {
   const entries = [
     entryOf(ENTRY_WHOLE, ADDS_VALUE, 'ab', 'xyz'),
     stateEntry(7, Number.MAX_SAFE_INTEGER),
@@ -192,7 +192,7 @@ test('entries come back in order; a payload cut anywhere, or with bytes left ove
   assert.equal(readEntries(payload, 0, payload.length, 2, new Told()), false);
 });
 
-test('an entry of a kind or with a change that this release does not know does not parse', () => {
+test('an entry with an unknown kind or change code is rejected', () => {
   for (let byte = 0; byte < 256; byte += 1) {
     const [kind, change] = [byte & 0x0f, byte >>> 4];
     const entry = new Uint8Array(8);

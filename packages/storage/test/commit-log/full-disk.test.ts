@@ -33,7 +33,7 @@ async function bench(room: number, options: object = RESERVE): Promise<Bench> {
   return { world, engine, events };
 }
 
-test('a batch that does not fit is refused whole, cut back, and memory shows the old values', async () => {
+test('a batch that does not fit is refused entirely, truncated from the log and rolled back in memory', async () => {
   const { world, engine, events } = await bench(200);
   const path = logName(engine.recovery.segments);
   const before = frameOffsets(world.disk, path);
@@ -58,7 +58,7 @@ test('a batch that does not fit is refused whole, cut back, and memory shows the
   assert.ok(engine.isFull);
 });
 
-test('what was under way is written out of the reserve; then values are refused before anything is written, and deletes go on', async () => {
+test('on a full disk the open batch uses the reserve, then writes are refused but deletes succeed', async () => {
   const { world, engine, events } = await bench(200);
   put(engine, keyOf('c'), recordOf(3, 'c'.repeat(500)));
   await world.turn();
@@ -75,7 +75,7 @@ test('what was under way is written out of the reserve; then values are refused 
   );
 });
 
-test('writes come back by themselves one second after there is room, and not before', async () => {
+test('writes resume automatically within about a second after disk space is freed', async () => {
   const { world, engine, events } = await bench(200);
   put(engine, keyOf('c'), recordOf(3, 'c'.repeat(500)));
   await world.turn();
@@ -94,7 +94,7 @@ test('writes come back by themselves one second after there is room, and not bef
   assert.ok((world.probe.counts.get('disk-has-room-again') ?? 0) > 0);
 });
 
-test('a disk that is full at the start opens, reads and deletes', async () => {
+test('an engine that starts on a full disk serves reads and deletes', async () => {
   const { world } = await bench(200);
   world.restart('dropped');
   // Leave enough space for the files written at startup, but not for the reserve file.
@@ -110,7 +110,7 @@ test('a disk that is full at the start opens, reads and deletes', async () => {
   assert.match(events.lines.join(), /^durable/);
 });
 
-test('a segment that cannot be begun for want of room is a refusal, and is begun when there is room again', async () => {
+test('a batch is refused if no new segment fits, and succeeds once there is disk space', async () => {
   const options = { segmentBytes: 600, reserveBytes: 0 };
   for (let room = 0; room < 140; room += 1) {
     const { world, engine, events } = await bench(room, options);
@@ -127,7 +127,7 @@ test('a segment that cannot be begun for want of room is a refusal, and is begun
   }
 });
 
-test('a segment that can be begun out of the reserve is, and nothing is refused', async () => {
+test('no batch is refused if deleting the reserve file makes space for a new segment', async () => {
   for (let room = 0; room < 140; room += 20) {
     const { world, engine, events } = await bench(room + 540, { segmentBytes: 600, reserveBytes: 4096 });
     for (const [n, key] of ['c', 'd'].entries()) {
@@ -143,7 +143,7 @@ test('a segment that can be begun out of the reserve is, and nothing is refused'
   }
 });
 
-test('a flush that does not fit leaves nothing behind, the log still holds everything, and it is tried again', async () => {
+test('a flush that runs out of space leaves no file, loses no data and is retried', async () => {
   const { world, engine } = await bench(1000, { reserveBytes: 0 });
   put(engine, keyOf('c'), recordOf(3, randomText(600)));
   await world.turn();
@@ -161,7 +161,7 @@ test('a flush that does not fit leaves nothing behind, the log still holds every
   assert.ok(!engine.isFull);
 });
 
-test('a crash at any operation of a start does not leave a smaller reserve for good', async () => {
+test('after a crash at any point of startup, the next start restores the reserve file to full size', async () => {
   for (let operation = 1; ; operation += 1) {
     const world = new World({ seed: operation });
     world.disk.armCrash({ operation, moment: 'during' });
@@ -178,7 +178,7 @@ test('a crash at any operation of a start does not leave a smaller reserve for g
   }
 });
 
-test('where a full disk cuts no file either, a batch that does not fit is refused all the same', async () => {
+test('a batch that does not fit is refused even if the full disk also fails the truncation', async () => {
   const { world, engine, events } = await bench(100, { reserveBytes: 0 });
   world.disk.faults.failAlways('truncate', 'full');
   put(engine, keyOf('a'), recordOf(3, 'y'.repeat(200)));
@@ -195,7 +195,7 @@ test('where a full disk cuts no file either, a batch that does not fit is refuse
   assert.deepEqual([valueUnder(again, 'a'), valueUnder(again, 'b')], ['old a', 'new b']);
 });
 
-test('a refused frame of which only zeros are missing does not come back after a crash', async () => {
+test('a partly written, refused frame is not recovered even if its unwritten part is all zeros', async () => {
   for (let seed = 1; seed <= 40; seed += 1) {
     const world = new World({ seed });
     const events = new Events();
@@ -215,7 +215,7 @@ test('a refused frame of which only zeros are missing does not come back after a
   }
 });
 
-test('a frame for which there is room is written where there is none for zeros ahead', async () => {
+test('a frame that fits is written even if both preallocation and truncation fail on a full disk', async () => {
   const { world, engine, events } = await bench(5000, { reserveBytes: 0, aheadBytes: 64 * 1024 });
   world.disk.faults.failAlways('truncate', 'full');
   put(engine, keyOf('a'), recordOf(3, 'x'.repeat(200)));

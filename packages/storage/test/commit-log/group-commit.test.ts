@@ -22,7 +22,7 @@ function bench(cruelty = 0): Bench {
   return { world, log, syncs, events };
 }
 
-test('all writes of a turn share one sync, in the turn while the disk is fast', async () => {
+test('all writes of an event-loop turn share one sync, which runs inline on a fast disk', async () => {
   const { world, log, syncs, events } = bench();
   for (let n = 0; n < 100; n += 1) append(log, `k=${n}`);
   assert.deepEqual(events.lines, []);
@@ -31,14 +31,14 @@ test('all writes of a turn share one sync, in the turn while the disk is fast', 
   assert.deepEqual(events.lines, ['durable 1']);
 });
 
-test('a turn that writes nothing syncs nothing', async () => {
+test('an event-loop turn without writes causes no sync', async () => {
   const { world, log, syncs } = bench();
   await world.scheduler.runFor(1000);
   log.commitNow();
   assert.equal(syncs.syncs, 0);
 });
 
-test('writes that arrive while a sync is on the pool share the next one; at most one is under way', async () => {
+test('writes that arrive during a thread-pool sync share the next sync', async () => {
   const { world, log, syncs, events } = bench(1);
   world.disk.faults.set({ laterMs: [10, 10] });
   append(log, 'a=1');
@@ -55,7 +55,7 @@ test('writes that arrive while a sync is on the pool share the next one; at most
   assert.deepEqual(events.lines, ['durable 1', 'durable 2']);
 });
 
-test('under a steady stream with syncs on the pool, one is under way at a time and batches become durable in order', async () => {
+test('under steady writes, thread-pool syncs never overlap and batches become durable in order', async () => {
   const { world, log, syncs, events } = bench(1);
   world.disk.faults.set({ laterMs: [1, 20], shortWrites: 0.5 });
   for (let turn = 0; turn < 300; turn += 1) {
@@ -73,7 +73,7 @@ test('under a steady stream with syncs on the pool, one is under way at a time a
   assert.equal(log.durableBatch, log.openBatch - 1);
 });
 
-test('what is forced to the disk while a sync is on the pool is durable at once, and the later landing changes nothing', async () => {
+test('commitNow during a thread-pool sync makes both batches durable, and reports that only once', async () => {
   const { world, log, syncs, events } = bench(1);
   world.disk.faults.set({ laterMs: [10, 10] });
   append(log, 'a=1');
@@ -86,7 +86,7 @@ test('what is forced to the disk while a sync is on the pool is durable at once,
   assert.deepEqual([syncs.now, syncs.later], [1, 1]);
 });
 
-test('a slow disk moves the syncs to the pool, and a fast one brings them back', async () => {
+test('syncs move to the thread pool when the disk is slow, and run inline again when it is fast', async () => {
   const { world, log, syncs } = bench();
   world.disk.faults.set({ nowMs: 3, laterMs: [0, 0.1] });
   await write(32);
@@ -108,7 +108,7 @@ test('a slow disk moves the syncs to the pool, and a fast one brings them back',
   }
 });
 
-test('a batch that waits for its sync is pending, and no other is', async () => {
+test('pendingBatch reports exactly the batches that are not yet synced', async () => {
   const { world, log } = bench(1);
   world.disk.faults.set({ laterMs: [10, 10] });
   assert.equal(log.pendingBatch(1), 0);
@@ -121,7 +121,7 @@ test('a batch that waits for its sync is pending, and no other is', async () => 
   assert.deepEqual([log.pendingBatch(1), log.pendingBatch(2), log.pendingBatch(3)], [0, 0, 0]);
 });
 
-test('short writes are continued: every batch is whole after the power went', async () => {
+test('short writes are continued, so every batch survives a power failure', async () => {
   const { world, log, events } = bench();
   world.disk.faults.set({ shortWrites: 1 });
   const lines = Array.from({ length: 20 }, (_, n) => `k${n}=${'v'.repeat(n * 37)}`);
@@ -134,7 +134,7 @@ test('short writes are continued: every batch is whole after the power went', as
   assert.deepEqual(openLog(world).lines, lines);
 });
 
-test('a segment ends with the batch that makes it long enough, and all come back', async () => {
+test('a segment ends with the batch that reaches its target size, and all segments are recovered', async () => {
   const world = new World();
   const segmentBytes = 400;
   const { log } = openLog(world, { segmentBytes });

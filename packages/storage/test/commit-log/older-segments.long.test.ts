@@ -41,7 +41,7 @@ function check(engine: Engine, values: ReadonlyMap<string, string>, when: string
 
 const writtenOver = (world: World): number => world.probe.counts.get(BRANCH) ?? 0;
 
-test('a log that is flushed again and again goes round in its own files', async () => {
+test('repeated flushes recycle old segment files, so the number of files stays bounded', async () => {
   const world = new World();
   const engine = await world.open(OPTIONS);
   const values = await write(world, engine, 0, 1500);
@@ -56,7 +56,7 @@ test('a log that is flushed again and again goes round in its own files', async 
   check(again, values, 'after a clean close');
 });
 
-test('a crash at any time brings back no frame of a former life, and calls none a torn tail', async () => {
+test('after a crash, stale frames in a recycled file are neither replayed nor reported as a torn tail', async () => {
   for (let count = 300; count < 360; count += 1) {
     const world = new World({ seed: count });
     const engine = await world.open(OPTIONS);
@@ -72,7 +72,7 @@ test('a crash at any time brings back no frame of a former life, and calls none 
   }
 });
 
-test('a salvage that does not know where a segment ends finds the frames behind a damaged one, and names the place', async () => {
+test('a salvage recovers frames after damage in a recycled segment whose valid length is unknown', async () => {
   const world = new World();
   const options = { ...OPTIONS, memtableBytes: 40_000 };
   const engine = await world.open(options);
@@ -103,7 +103,7 @@ test('a salvage that does not know where a segment ends finds the frames behind 
   assert.ok(lost.length <= 1 + frames.length + 1, `${lost.join(' ')} are lost, of ${frames.length} frames a segment`);
 });
 
-test('a flipped bit in the last frame is noticed: it does not pass for what was there before', async () => {
+test('a flipped bit in the last frame of a recycled segment is not mistaken for stale contents', async () => {
   const world = new World();
   const engine = await world.open(OPTIONS);
   await write(world, engine, 0, 600);
@@ -129,7 +129,7 @@ test('a flipped bit in the last frame is noticed: it does not pass for what was 
     assert.ok((await cut(at)) > 0, `byte ${at - begin} of the frame`);
 });
 
-test('a hard link that somebody made to a segment keeps its bytes', async () => {
+test('a segment file that has another hard link is never overwritten', async () => {
   const world = new World();
   const engine = await world.open(OPTIONS);
   const copies = new Map<string, string>();
@@ -155,7 +155,7 @@ test('a hard link that somebody made to a segment keeps its bytes', async () => 
   check(engine, values, 'now');
 });
 
-test('a full disk gets them back', async () => {
+test('segment files kept for recycling are deleted when the disk fills up', async () => {
   const world = new World();
   const engine = await world.open(OPTIONS);
   await write(world, engine, 0, 600);
@@ -174,7 +174,7 @@ test('a full disk gets them back', async () => {
   assert.ok(logNumbers(world.names()).length < before, world.names().join(' '));
 });
 
-test('a start on a full disk takes the room of older segments that nobody needs', async () => {
+test('startup on a full disk frees space by deleting obsolete segments', async () => {
   const world = new World({ jobMs: [50, 50] });
   const engine = await world.open(OPTIONS);
   const values = await write(world, engine, 0, 900);

@@ -62,7 +62,7 @@ async function salvages(
 const ranges = (gaps: readonly Gap[]): unknown[] =>
   gaps.map(({ path, fromBytes, toBytes, firstBatch, lastBatch }) => [path, fromBytes, toBytes, firstBatch, lastBatch]);
 
-test('a damaged frame in the middle of the last segment: all others are kept', async () => {
+test('a salvage of a damaged frame in the last segment keeps all other frames', async () => {
   const image = (await written({})).disk.snapshot();
   const offsets = frameOffsets(World.from(image).disk, logName(1));
   for (let frame = 0; frame + 1 < KEYS.length; frame += 1) {
@@ -79,7 +79,7 @@ test('a damaged frame in the middle of the last segment: all others are kept', a
   }
 });
 
-test('two damaged places are two gaps; neighbours are one', async () => {
+test('a salvage reports separate damaged frames as two gaps, and adjacent ones as one', async () => {
   const image = (await written({})).disk.snapshot();
   const offsets = frameOffsets(World.from(image).disk, logName(1));
   const flip = (frames: number[]) => (world: World) => {
@@ -94,7 +94,7 @@ test('two damaged places are two gaps; neighbours are one', async () => {
   assert.deepEqual(ranges(together), [[logName(1), offsets[1], offsets[3], 2, 3]]);
 });
 
-test('a damaged frame of an earlier segment: all others are kept', async () => {
+test('a salvage of a damaged frame in an earlier segment keeps all other frames', async () => {
   const image = (await written(TWO_PER_SEGMENT)).disk.snapshot();
   for (const segment of [1, 2, 3]) {
     const offsets = frameOffsets(World.from(image).disk, logName(segment));
@@ -110,7 +110,7 @@ test('a damaged frame of an earlier segment: all others are kept', async () => {
   }
 });
 
-test('a damaged header of a segment costs that segment and no other', async () => {
+test('a salvage of a damaged segment header loses only that segment', async () => {
   const image = (await written(TWO_PER_SEGMENT)).disk.snapshot();
   for (const segment of [1, 2, 3, 4]) {
     for (const at of [0, 9, 13, 20, 30, 35, FILE_HEADER_BYTES - 1]) {
@@ -124,7 +124,7 @@ test('a damaged header of a segment costs that segment and no other', async () =
   }
 });
 
-test('a missing segment costs what stood in it and no more', async () => {
+test('a salvage of a missing segment loses only the batches of that segment', async () => {
   const image = (await written(TWO_PER_SEGMENT)).disk.snapshot();
   for (const segment of [1, 2, 3]) {
     const lost = KEYS.slice(segment * 2 - 2, segment * 2);
@@ -136,7 +136,7 @@ test('a missing segment costs what stood in it and no more', async () => {
   }
 });
 
-test('segments of different lengths: a missing one does not shorten the one before it', async () => {
+test('with segments of different lengths, a missing one does not truncate its predecessor in a salvage', async () => {
   const world = new World();
   const engine = await world.open(TWO_PER_SEGMENT);
   for (const [at, key] of KEYS.entries()) {
@@ -157,7 +157,7 @@ test('segments of different lengths: a missing one does not shorten the one befo
   }
 });
 
-test('what was saved stands in tables: the next start reads no log of before', async () => {
+test('a salvage flushes the recovered data to tables, so the next start replays no log', async () => {
   const world = World.from((await written(TWO_PER_SEGMENT)).disk.snapshot());
   world.disk.flipBit(logName(2), 100, 1);
   const engine = await world.open({ ...TWO_PER_SEGMENT, salvage: true });
@@ -169,7 +169,7 @@ test('what was saved stands in tables: the next start reads no log of before', a
   assert.deepEqual([next.recovery.batches, next.recovery.tables], [0, 1]);
 });
 
-test('a salvage that is killed at any operation is not forgotten: the next start refuses, or has all that is sound', async () => {
+test('after a crash during a salvage, the next start reports the damage again or has all intact data', async () => {
   const image = (await written({})).disk.snapshot();
   const [, from] = frameOffsets(World.from(image).disk, logName(1));
   for (let operation = 1; ; operation += 1) {

@@ -8,7 +8,7 @@ import { Events, keyOf, put, recordOf, valueUnder, World } from '../support/worl
 
 const EVERY = { syncEveryMs: 100 };
 
-test('a batch is called durable at once, and is after the timer', async () => {
+test('with syncEveryMs, a batch is acknowledged at once but survives power loss only after the timer', async () => {
   const world = new World();
   const events = new Events();
   const engine = await world.open(EVERY, events);
@@ -25,7 +25,7 @@ test('a batch is called durable at once, and is after the timer', async () => {
   assert.equal(valueUnder(again, 'b'), undefined, 'what was not synced yet is lost: that is the bargain');
 });
 
-test('a process that dies loses nothing, and neither does a clean stop', async () => {
+test('with syncEveryMs, neither a process crash nor a clean shutdown loses a write', async () => {
   const world = new World();
   const engine = await world.open(EVERY);
   put(engine, keyOf('a'), recordOf(1, 'one'));
@@ -39,7 +39,7 @@ test('a process that dies loses nothing, and neither does a clean stop', async (
   assert.equal(valueUnder(await world.open(EVERY), 'b'), 'two');
 });
 
-test('a segment is synced before the next one begins, and a flush rests on synced segments', async () => {
+test('with syncEveryMs, a segment is synced before the next begins, so power loss drops only the tail', async () => {
   const world = new World();
   const engine = await world.open({ ...EVERY, syncEveryMs: 10_000, segmentBytes: 4096 });
   for (let n = 0; n < 60; n += 1) {
@@ -54,7 +54,7 @@ test('a segment is synced before the next one begins, and a flush rests on synce
   assert.ok(!there.slice(lost).includes(true), 'what is lost is the end');
 });
 
-test('what is written while a slow sync runs is synced, too, when nothing follows', async () => {
+test('a write made during a slow periodic sync is synced later, even if no other write follows', async () => {
   for (let seed = 1; seed <= 10; seed += 1) {
     const world = new World({ seed, faults: { laterMs: [150, 150] } });
     const engine = await world.open(EVERY);
@@ -69,7 +69,7 @@ test('what is written while a slow sync runs is synced, too, when nothing follow
   }
 });
 
-test('a clean close on a disk without room for its mark syncs all the same', async () => {
+test('a clean shutdown syncs the log even if the closing frame does not fit on the disk', async () => {
   const world = new World();
   const engine = await world.open(EVERY);
   put(engine, keyOf('a'), recordOf(1, 'one'));

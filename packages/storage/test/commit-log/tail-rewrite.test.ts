@@ -8,7 +8,7 @@ import { LOSS_MODES } from '@torc/sim/disk/loss';
 import { append, appendEach, openLog } from '../support/log-bench.ts';
 import { Events, World } from '../support/world.ts';
 
-test('a batch that was written but not synced when the process was killed survives the power loss after the next start', () => {
+test('an unsynced batch that is recovered after a process crash survives a later power failure', () => {
   for (const mode of LOSS_MODES) {
     const world = new World({ cruelty: 1 });
     const { log } = openLog(world);
@@ -29,7 +29,7 @@ test('a batch that was written but not synced when the process was killed surviv
   }
 });
 
-test('many kills in a row, each with a tail, lose and repeat nothing', () => {
+test('repeated crashes neither lose nor duplicate log entries', () => {
   const world = new World();
   const expected: string[] = [];
   for (let life = 0; life < 12; life += 1) {
@@ -44,7 +44,7 @@ test('many kills in a row, each with a tail, lose and repeat nothing', () => {
   }
 });
 
-test('a crash at any operation of a start, in every loss mode, leaves a directory that opens with everything', () => {
+test('a crash at any disk operation of log recovery loses no entry, in every loss mode', () => {
   for (const mode of LOSS_MODES) {
     for (let operation = 1; ; operation += 1) {
       const world = new World({ seed: operation });
@@ -64,7 +64,7 @@ test('a crash at any operation of a start, in every loss mode, leaves a director
   }
 });
 
-test('a clean close marks its end: the next start rewrites nothing', async () => {
+test('after a clean close, recovery does not rewrite the tail of the log', async () => {
   const world = new World();
   const events = new Events();
   const { log } = openLog(world, { listener: events });
@@ -77,7 +77,7 @@ test('a clean close marks its end: the next start rewrites nothing', async () =>
   assert.equal(world.probe.counts.get('tail-rewritten'), undefined);
 });
 
-test('an entry that background work appends while the log closes is neither written nor called durable', async () => {
+test('an entry appended while the log closes is neither written nor reported as durable', async () => {
   const world = new World();
   const { log } = openLog(world);
   appendEach(log, ['a=1']);
@@ -91,7 +91,7 @@ test('an entry that background work appends while the log closes is neither writ
   assert.deepEqual(openLog(world).lines, ['a=1']);
 });
 
-test('a closed log writes nothing for work that outlived it, and refuses what needs a sync', async () => {
+test('a closed log writes no further entries, and refuses calls that need a sync', async () => {
   const world = new World();
   const { log } = openLog(world);
   appendEach(log, ['a=1']);

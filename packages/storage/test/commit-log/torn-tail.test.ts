@@ -54,14 +54,14 @@ function judge(image: DiskImage, change: (world: World) => void, expected: reado
   assert.equal(again.recovered.cutBytes, 0);
 }
 
-test('a log cut at any byte of its last frame keeps every earlier batch and invents nothing', () => {
+test('a log truncated at any byte of its last frame recovers exactly the earlier batches', () => {
   const { image, from, to } = killed();
   for (let size = from; size < to; size += 1) {
     judge(image, ({ disk }) => tamper(disk, PATH, (file) => file.truncate(size)), EARLIER, from);
   }
 });
 
-test('a last frame whose bytes are zeros from any byte on is cut, unless it was zeros there anyway', () => {
+test('a last frame whose end is overwritten with zeros is discarded, unless those bytes were zeros', () => {
   const { image, bytes, from, to } = killed();
   for (let at = from; at < to; at += 1) {
     const same = bytes.subarray(at, to).every((byte) => byte === 0);
@@ -71,7 +71,7 @@ test('a last frame whose bytes are zeros from any byte on is cut, unless it was 
   }
 });
 
-test('a file that is longer than what was written to it is cut where the frames end', () => {
+test('zeros or garbage after the last frame are discarded, and all frames are kept', () => {
   const { image, to } = killed();
   for (const filler of [0, 0x5a]) {
     const tail = new Uint8Array(100).fill(filler);
@@ -79,7 +79,7 @@ test('a file that is longer than what was written to it is cut where the frames 
   }
 });
 
-test('a frame behind a torn one is not delivered, however sound it is, when it does not vouch for it', () => {
+test('a valid frame after a torn one is discarded if it does not record the torn one as synced', () => {
   const { image, to } = killed();
   const world = World.from(image);
   // Write two frames with no sync between them. The second then records a synced offset at the start of the first.
@@ -93,7 +93,7 @@ test('a frame behind a torn one is not delivered, however sound it is, when it d
   judge(both, ({ disk }) => disk.flipBit(PATH, to + 40, 3), [...EARLIER, ...LAST], to);
 });
 
-test('garbage in the last 4 KiB block cuts the batches with bytes in it, and the place is reported', () => {
+test('garbage in the last 4 KiB block discards the batches in that block, and the position is reported', () => {
   const world = new World();
   const lines = Array.from({ length: 200 }, (_, n) => `k${n}=${n}`);
   appendEach(openLog(world).log, lines);

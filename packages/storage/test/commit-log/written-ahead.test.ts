@@ -13,7 +13,7 @@ function sizeOf(world: World, path: string): number {
   return world.disk.inspect().find((file) => file.path === path)?.sizeBytes ?? -1;
 }
 
-test('a segment reaches ahead of its frames while it is written, and not any more when it is closed', async () => {
+test('a segment is preallocated while it is written, and trimmed on close', async () => {
   const world = new World();
   const engine = await world.open(AHEAD);
   put(engine, keyOf('a'), recordOf(1, '1'));
@@ -27,7 +27,7 @@ test('a segment reaches ahead of its frames while it is written, and not any mor
   assert.ok(sizeOf(world, logName(1)) < 1000);
 });
 
-test('zeros behind the last frame are not called a torn tail, and hide nothing', async () => {
+test('preallocated zeros after the last frame are not reported as a torn tail', async () => {
   const world = new World();
   const engine = await world.open(AHEAD);
   put(engine, keyOf('a'), recordOf(3, '1'));
@@ -38,7 +38,7 @@ test('zeros behind the last frame are not called a torn tail, and hide nothing',
   assert.equal(valueUnder(again, 'a'), '1');
 });
 
-test('a disk that has room for the frame but not for the zeros takes the frame', async () => {
+test('a frame is written if it fits on the disk but the preallocation does not', async () => {
   const events = new Events();
   const world = new World();
   const engine = await world.open(AHEAD, events);
@@ -53,7 +53,7 @@ test('a disk that has room for the frame but not for the zeros takes the frame',
   assert.equal(valueUnder(await world.open(AHEAD), 'a'), '1');
 });
 
-test('zeros stay behind a segment that ends, and are no gap for a salvage that has lost the next', async () => {
+test('a salvage does not report preallocated zeros as a gap when the next segment is unreadable', async () => {
   const world = new World();
   const engine = await world.open(AHEAD);
   put(engine, keyOf('a'), recordOf(5, '1'));

@@ -27,7 +27,7 @@ function forgets(...siblings: Sibling[]): boolean {
   return isForgettable(bytes, 3, bytes.length - 1, RULE);
 }
 
-test('one version: deleted or expired, and at or below the horizon', () => {
+test('a single version may be dropped only if it is deleted or expired, and at or below the horizon', () => {
   assert.equal(forgets(deleted(1, 100)), true);
   assert.equal(forgets(deleted(1, 101)), false);
   assert.equal(forgets(value(1, 100, 1000)), true);
@@ -36,7 +36,7 @@ test('one version: deleted or expired, and at or below the horizon', () => {
   assert.equal(forgets(value(1, 1)), false);
 });
 
-test('several versions: all of them', () => {
+test('a record with siblings may be dropped only if every sibling may be', () => {
   assert.equal(forgets(deleted(1, 100), value(2, 99, 1000)), true);
   assert.equal(forgets(deleted(1, 100), value(2, 99, 1001)), false, 'one is live');
   assert.equal(forgets(deleted(1, 100), value(2, 99)), false, 'one never expires');
@@ -44,13 +44,13 @@ test('several versions: all of them', () => {
   assert.equal(forgets(deleted(1, 101), deleted(2, 99)), false, 'the winner is above the horizon');
 });
 
-test('a second attempt stands where the first one stood, and its own stamp still counts', () => {
+test('a retried write is compared with the horizon by its own stamp, not by its firstStamp', () => {
   const second = { ...deleted(2, 101), firstStamp: 5 };
   assert.equal(forgets(second), false);
   assert.equal(forgets(deleted(1, 100), second), false);
 });
 
-test('bytes that are no record are damage', () => {
+test('a truncated record throws a DamageError', () => {
   const bytes = encodeRecord(recordWith(deleted(1, 10), deleted(2, 9)));
   assert.throws(() => isForgettable(bytes, 0, 31, RULE), DamageError);
   assert.throws(() => isForgettable(bytes, 0, bytes.length - 1, RULE), DamageError);

@@ -76,12 +76,12 @@ function agree(numRuns: number, delaysFrom: (numbers: number[]) => Delays): void
   );
 }
 
-test('a merge of tables keeps the newest entries, and at the bottom drops the old dead ones', () =>
+test('a merge keeps the newest entries, and drops old tombstones and expired values at the bottom level', () =>
   agree(1500, delaysOf));
 
-test('it gets on even if no block is kept', () => agree(500, () => ALWAYS));
+test('a merge makes progress even if every cursor call needs a disk read', () => agree(500, () => ALWAYS));
 
-test('above something older nothing is forgotten', () => {
+test('a merge drops a tombstone only at the bottom level', () => {
   const entry = { key: Uint8Array.of(0, 1, 0, 0, 0, 0), record: encodeRecord(recordOf(1)) };
   const run = (atBottom: boolean): ArrayEntry[] => {
     const output = new Collected();
@@ -112,7 +112,7 @@ class Counted implements TableOutput {
   }
 }
 
-test('tables end before the next key once they are large enough; none is empty', () => {
+test('the output starts a new table at the target size, and never creates an empty one', () => {
   const tables: Counted[] = [];
   const split = new SplitOutput(() => {
     tables.push(new Counted());

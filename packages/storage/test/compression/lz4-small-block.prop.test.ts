@@ -36,7 +36,7 @@ const blocks = fc
     Uint8Array.from(runs.flatMap(([bytes, times]) => Array.from({ length: times }, () => [...bytes]).flat())),
   );
 
-test('sound, changed and cut blocks decode as by the naive decoder', () => {
+test('valid, corrupted and truncated blocks decode the same as with a reference decoder', () => {
   const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 2 });
   const property = fc.property(blocks, changes, fc.constantFrom(0, 0, 0, 1, 2, 7), (block, changed, cut) => {
     const whole = compressLz4Block(block);
@@ -50,7 +50,7 @@ test('sound, changed and cut blocks decode as by the naive decoder', () => {
   fc.assert(property, { numRuns: 500 });
 });
 
-test('blocks around the size limit of the fast path come back whole', () => {
+test('blocks near the size limit of the fast path round-trip', () => {
   for (let size = 32 * 1024 - 160; size <= 32 * 1024 + 16; size += 1) {
     for (const period of [7, size]) {
       const block = new Uint8Array(size);

@@ -21,7 +21,7 @@ function shownAsDurable(engine: Engine, key: string): string | undefined {
 
 for (const cruelty of [0, 1]) {
   for (const failure of SYNC_FAILURES) {
-    test(`a value whose sync failed (${failure}) is not shown as durable, synced ${cruelty === 0 ? 'in the turn' : 'on the pool'}`, async () => {
+    test(`a value whose ${cruelty === 0 ? 'inline' : 'thread-pool'} sync failed (${failure}) is not read as durable`, async () => {
       const world = new World({ cruelty });
       const events = new Events();
       const engine = await world.open({}, events);
@@ -39,7 +39,7 @@ for (const cruelty of [0, 1]) {
   }
 }
 
-test('a refused value that could not be taken back is not shown as durable', async () => {
+test('a refused write that could not be rolled back is not read as durable', async () => {
   const world = new World();
   const events = new Events();
   const engine = await world.open({ segmentBytes: 2000 }, events);

@@ -14,7 +14,7 @@ function pendingOf(engine: Engine, key: string): number {
   return view.pendingBatch;
 }
 
-test('a record waits for others in memory and in tables, until they agree', async () => {
+test('a read stays pending until replication commits its batch, even after a flush', async () => {
   const world = new World();
   const engine = await world.open();
   const agreed = { agreedBatch: engine.durableBatch };
@@ -32,7 +32,7 @@ test('a record waits for others in memory and in tables, until they agree', asyn
   assert.equal(pendingOf(engine, 'b'), engine.openBatch);
 });
 
-test('what is written at the end of a batch is in it', async () => {
+test('entries written by a beforeBatch listener join the batch that is being committed', async () => {
   const world = new World();
   const engine = await world.open();
   const told: number[] = [];

@@ -36,7 +36,7 @@ function shows(engine: Engine, n: number): string | undefined {
   return engine.withLoaded(() => valueUnder(engine, `key ${n}`))?.split(' ')[0];
 }
 
-test('a checkpoint opens like any directory and shows its moment, tables and log alike', async () => {
+test('a checkpoint opens as a data directory, with the table and log data as of its creation', async () => {
   const world = new World();
   const engine = await world.open(TINY);
   await fill(world, engine, 0, 300, 'a');
@@ -54,7 +54,7 @@ test('a checkpoint opens like any directory and shows its moment, tables and log
   for (let n = 0; n < 320; n += 1) assert.equal(shows(engine, n), 'bb', `key ${n} of the original`);
 });
 
-test('it is durable when it is there, and outlives the files that it was linked to', async () => {
+test('a checkpoint survives a power failure and the deletion of the original files', async () => {
   const world = new World();
   const engine = await world.open(TINY);
   await fill(world, engine, 0, 200, 'a');
@@ -70,7 +70,7 @@ test('it is durable when it is there, and outlives the files that it was linked 
   for (let n = 0; n < 200; n += 1) assert.equal(shows(again, n), 'a');
 });
 
-test('an engine that has nothing but a memtable, or nothing at all, gives a checkpoint, too', async () => {
+test('an engine that is empty or has only a memtable can be checkpointed', async () => {
   const world = new World();
   const engine = await world.open();
   await world.scheduler.settle(engine.checkpoint('empty'));
@@ -81,7 +81,7 @@ test('an engine that has nothing but a memtable, or nothing at all, gives a chec
   assert.equal(shows(one, 1), 'a');
 });
 
-test('a name is taken once, and must be one', async () => {
+test('a duplicate or invalid checkpoint name is rejected', async () => {
   const world = new World();
   const engine = await world.open();
   await world.scheduler.settle(engine.checkpoint('a'));
@@ -91,7 +91,7 @@ test('a name is taken once, and must be one', async () => {
   }
 });
 
-test('a log that goes round in its own files writes over none that a checkpoint has', async () => {
+test('segment recycling never overwrites a file that a checkpoint links to', async () => {
   const options = { ...TINY, reserveBytes: 100, aheadBytes: 512, segmentBytes: 2000, logBytes: 10_000 };
   const world = new World();
   const engine = await world.open(options);
@@ -108,7 +108,7 @@ test('a log that goes round in its own files writes over none that a checkpoint 
   for (let n = 0; n < 60; n += 1) assert.equal(shows(copy, n), `old${'+'.repeat(19)}`);
 });
 
-test('a copy of a checkpoint that lost a file, or the end of one, is refused', async () => {
+test('a copy of a checkpoint with a missing or truncated file fails to open', async () => {
   const world = new World();
   const engine = await world.open(TINY);
   await fill(world, engine, 0, 100, 'a');

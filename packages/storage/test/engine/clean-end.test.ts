@@ -56,7 +56,7 @@ function sizeOf(world: World, path: string): number {
   return world.disk.inspect().find((file) => file.path === path)?.sizeBytes ?? 0;
 }
 
-test('a last segment that is cut anywhere is refused, and a salvage says what it gave up, once', async () => {
+test('after a clean shutdown, a truncated last segment fails startup, and a salvage reports it once', async () => {
   const closed = await stopped();
   const path = last(closed);
   const sizeBytes = sizeOf(closed, path);
@@ -86,7 +86,7 @@ test('a last segment that is cut anywhere is refused, and a salvage says what it
   }
 });
 
-test('a segment that is missing whole is refused, the only one, too', async () => {
+test('a missing log segment fails startup, even if it was the only one', async () => {
   for (const flushed of [false, true]) {
     const world = await stopped(flushed);
     const path = last(world);
@@ -101,7 +101,7 @@ test('a segment that is missing whole is refused, the only one, too', async () =
   }
 });
 
-test('another segment in the place of the last one is refused, however sound', async () => {
+test('a last segment replaced by a valid one from another directory fails startup', async () => {
   const world = await stopped();
   const path = last(world);
   const other = new World({ seed: 'other' });
@@ -116,7 +116,7 @@ test('another segment in the place of the last one is refused, however sound', a
   await assert.rejects(world.open(), { name: 'DamageError', path });
 });
 
-test('a manifest that is cut anywhere is refused, or nothing of it is missing', async () => {
+test('a truncated manifest fails startup, unless only its closing frame is lost', async () => {
   const closed = await stopped(true);
   const image = closed.disk.snapshot();
   const path = manifestName(manifestNumbers(closed.names()).at(-1) as number);
@@ -135,7 +135,7 @@ test('a manifest that is cut anywhere is refused, or nothing of it is missing', 
   assert.equal(refused, sizeOf(closed, path) - 32);
 });
 
-test('a log whose manifest is missing is refused, the log cut or not', async () => {
+test('a log without a manifest fails startup, whether or not the log is truncated', async () => {
   const closed = await stopped();
   const path = last(closed);
   const sizeBytes = sizeOf(closed, path);
@@ -156,7 +156,7 @@ test('a log whose manifest is missing is refused, the log cut or not', async () 
   }
 });
 
-test('a table that is missing or cut is refused, and a salvage goes on without it', async () => {
+test('a missing or truncated table fails startup, and a salvage continues without it', async () => {
   const image = (await stopped(true)).disk.snapshot();
   const path = tableName(1);
   for (const size of [undefined, 0, 100, sizeOf(World.from(image), path) - 1]) {
@@ -205,7 +205,7 @@ async function crashEverywhere(image: DiskImage, work: (world: World) => Promise
   }
 }
 
-test('a crash at any disk operation of a stop and of the start after it leaves a directory that opens whole', async () => {
+test('a crash at any disk operation of a shutdown or of the next startup loses no data', async () => {
   const killed = new World();
   await write(killed, await killed.open());
   killed.restart('dropped');
@@ -221,7 +221,7 @@ test('a crash at any disk operation of a stop and of the start after it leaves a
   assert.ok(again > 10, `${again} operations`);
 });
 
-test('a stop on a full disk says less, and the directory opens whole', async () => {
+test('a shutdown on a full disk leaves a directory that opens with all data', async () => {
   for (let room = 0; room <= 1200; room += 8) {
     const world = new World();
     const engine = await world.open();

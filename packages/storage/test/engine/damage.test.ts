@@ -34,7 +34,7 @@ function damagedRanges(engine: Engine): number {
     .reduce((sum, { placed }) => sum + placed.damaged.length, 0);
 }
 
-test('a flipped byte in a block of data: its keys are damaged, never absent; others are read; a compaction marks it', async () => {
+test('a corrupt data block fails reads of only its keys, and compaction marks its range as damaged', async () => {
   const first = new World();
   await flushed(first, await first.open(OPTIONS), 1);
   const image = first.disk.snapshot('dropped');

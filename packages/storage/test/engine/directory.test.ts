@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectedListing, keysOf, listingOf, valuesIn, worldWith } from '../support/directory.ts';
 
-test('directory-1, with a log, tables at the bottom and above it with holes, opens for ever', async () => {
+test('a data directory in the first SSTable format opens, flushes and compacts with all its data', async () => {
   const expected = expectedListing('directory-1');
   const world = worldWith('directory-1');
   const engine = await world.open();

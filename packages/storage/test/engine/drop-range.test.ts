@@ -64,7 +64,7 @@ class Run {
 }
 
 for (let seed = 1; seed <= 12; seed += 1) {
-  test(`what a range held is gone, and stays gone, and nothing else: seed ${seed}`, async () => {
+  test(`dropping a range removes exactly its keys, also after compaction and restart (seed ${seed})`, async () => {
     const run = new Run(seed);
     const { world } = run;
     let engine = await world.open(TINY);
@@ -85,7 +85,7 @@ for (let seed = 1; seed <= 12; seed += 1) {
   });
 }
 
-test('a write that comes while a range is dropped is not dropped', async () => {
+test('a write that arrives while its range is being dropped is kept', async () => {
   const run = new Run(98);
   const { world } = run;
   const engine = await world.open(TINY);
@@ -112,7 +112,7 @@ test('a write that comes while a range is dropped is not dropped', async () => {
   run.check(engine, 'after the drop');
 });
 
-test('a dropped range that a snapshot sees is seen by it until it is closed', async () => {
+test('an open snapshot still sees a range that was dropped after it was taken', async () => {
   const run = new Run(7);
   const { world } = run;
   const engine = await world.open(TINY);
@@ -135,7 +135,7 @@ test('a dropped range that a snapshot sees is seen by it until it is closed', as
   snapshot.close();
 });
 
-test('several ranges go with one flush, but for one that is no longer due when its turn comes', async () => {
+test('dropping several ranges takes one flush, and skips a range that is no longer due', async () => {
   const run = new Run(5);
   const engine = await run.world.open(TINY);
   await run.write(engine, 400);
@@ -158,7 +158,7 @@ function partOf(number: number): KeyRange {
 }
 
 for (const writesMeanwhile of [false, true]) {
-  test(`the room of ranges that are dropped one by one is freed once, afterwards; with writes: ${writesMeanwhile}`, async () => {
+  test(`one compaction reclaims the space of a series of range drops (concurrent writes: ${writesMeanwhile})`, async () => {
     const world = new World({ seed: 7 });
     const engine = await world.open({ ...TINY, tableBytes: 64 * 1024, tierRuns: 4, codec: 0, bottomCodec: 0 });
     const { compactor, shelf } = engine.parts;

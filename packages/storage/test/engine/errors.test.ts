@@ -78,7 +78,7 @@ function check(engine: Engine, { acknowledged, tried }: Told, when: string): voi
 
 for (const kind of KINDS) {
   for (const code of kind === 'write' || kind === 'create' ? (['io', 'full'] as const) : (['io'] as const)) {
-    test(`an error (${code}) at any ${kind}`, async () => {
+    test(`a disk error (${code}) in any ${kind} call loses no acknowledged write`, async () => {
       let failures = 0;
       for (let nth = 1; ; nth += failures > 40 ? 7 : 1) {
         const world = new World({ seed: nth, cruelty: nth % 3 === 0 ? 1 : 0, faults: { shortWrites: 0.2 } });

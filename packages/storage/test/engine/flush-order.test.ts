@@ -9,7 +9,7 @@ import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
 
 const bucketOf = (key: string): number => [0, 1, 0x800, 0xff00][key.length % 4] as number;
 
-test('keys of few tags among others, written in any order, make one table', async () => {
+test('keys with and without shared hash tags, written in random order, flush to one sorted table', async () => {
   const world = new World();
   const engine = await world.open({ memoryBytes: 8 << 20, memtableBytes: 1 << 20 });
   const random = new SimRandom(7);

@@ -44,7 +44,7 @@ async function filled(): Promise<{ world: World; engine: Engine; written: number
   return { world, engine, written };
 }
 
-test('values are refused and reads go on; it has room again by itself when somebody makes room', async () => {
+test('a full disk refuses writes but serves reads, and writes resume when space is freed', async () => {
   const { world, engine, written } = await filled();
   assert.throws(() => put(engine, keyOf('new'), recordOf(5000, 'x')), { name: 'Refusal', code: 'disk-full' });
   for (let n = 0; n < written; n += 1) assert.equal(valueUnder(engine, `key ${n}`)?.split(':')[0], String(n));
@@ -58,7 +58,7 @@ test('values are refused and reads go on; it has room again by itself when someb
   for (let n = 0; n < written; n += 1) assert.equal(valueUnder(again, `key ${n}`)?.split(':')[0], String(n));
 });
 
-test('deletes and the compactions after them make room: what was kept back suffices', async () => {
+test('on a full disk, the reserve suffices for deletes and compactions to free space', async () => {
   const { world, engine, written } = await filled();
   const kept = (n: number): boolean => n % 10 === 3;
   for (let n = 0; n < written; n += 1) {
@@ -82,7 +82,7 @@ test('deletes and the compactions after them make room: what was kept back suffi
   assert.equal(again.valueCount(0), values);
 });
 
-test('it makes its reserve again off the turn, and takes nobody’s room to find out whether there is any', async () => {
+test('the reserve file is not recreated until there is ample free space', async () => {
   const { world, engine } = await filled();
   const reserve = (): number => world.disk.inspect().find(({ path }) => path === 'reserve')?.sizeBytes ?? 0;
   // With free space for only 1.5 times the reserve file, the engine must not try to recreate that file.
@@ -98,7 +98,7 @@ test('it makes its reserve again off the turn, and takes nobody’s room to find
   assert.ok(!engine.isFull);
 });
 
-test('a disk that becomes full while the reserve is made again gets that room back at once', async () => {
+test('if the disk fills up while the reserve file is being recreated, the file is deleted at once', async () => {
   const { world, engine } = await filled();
   const reserve = (): number => world.disk.inspect().find(({ path }) => path === 'reserve')?.sizeBytes ?? 0;
   world.disk.faults.set({ laterMs: [50, 50] });

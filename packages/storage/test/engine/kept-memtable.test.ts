@@ -29,7 +29,7 @@ async function flushed(): Promise<{ world: World; engine: Engine }> {
   return { world, engine };
 }
 
-test('what lives for ever is answered from memory, what is deleted or expires from its table', async () => {
+test('the last flushed memtable serves permanent values, but not tombstones or expiring values', async () => {
   const { engine } = await flushed();
   assert.equal(engine.isInMemory, false);
   assert.deepEqual(
@@ -39,7 +39,7 @@ test('what lives for ever is answered from memory, what is deleted or expires fr
   assert.equal(valueUnder(engine, 'lives'), 'old');
 });
 
-test('a newer record hides what is kept, and takes its place when it is flushed', async () => {
+test('a newer record hides the one in the last flushed memtable, and replaces it when flushed', async () => {
   const { world, engine } = await flushed();
   put(engine, keyOf('lives'), recordOf(4, 'new'));
   assert.equal(from(engine, 'lives'), FROM_ACTIVE);
@@ -48,7 +48,7 @@ test('a newer record hides what is kept, and takes its place when it is flushed'
   assert.equal(from(engine, 'expires'), FROM_TABLES);
 });
 
-test('a range that is dropped is dropped from what is kept', async () => {
+test('the last flushed memtable does not serve keys of a dropped range', async () => {
   const { world, engine } = await flushed();
   await world.scheduler.settle(engine.dropRanges([{ range: { from: new Uint8Array(0) }, isDue: () => true }]));
   assert.equal(
@@ -57,7 +57,7 @@ test('a range that is dropped is dropped from what is kept', async () => {
   );
 });
 
-test('what is given up as damaged is given up in what is kept, too', async () => {
+test('the last flushed memtable does not serve keys of a discarded damaged range', async () => {
   const { world, engine } = await flushed();
   world.disk.flipBit(tableName(tableNumbers(world.names())[0] as number), 100, 3);
   let damage: unknown;
@@ -76,7 +76,7 @@ test('what is given up as damaged is given up in what is kept, too', async () =>
   );
 });
 
-test('no more than three memtables take memory, however many are flushed', async () => {
+test('the last flushed memtable is released when a second memtable is frozen', async () => {
   const { engine } = await flushed();
   const { memtables } = engine.parts;
   assert.notEqual(memtables.kept, undefined);

@@ -11,7 +11,7 @@ import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
 const SEEDS = 16 * Number(process.env['TORC_ROUNDS'] ?? 1);
 const FIRST_SEED = Number(process.env['TORC_SEED'] ?? 1);
 
-test('random programs over many lives agree with a map, in records, order, counts and snapshots', async () => {
+test('random operations and restarts match a map in records, order, counts and snapshots', async () => {
   const reached = new Map<string, number>();
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
     const run = new EngineRun(seed);
@@ -36,7 +36,7 @@ test('random programs over many lives agree with a map, in records, order, count
   }
 });
 
-test('many short lives do not pile up segments: a flush bounds them', async () => {
+test('many quick restarts do not accumulate log segments without bound', async () => {
   const world = new World();
   for (let life = 0; life < 100; life += 1) {
     const engine = await world.open();
@@ -48,7 +48,7 @@ test('many short lives do not pile up segments: a flush bounds them', async () =
   assert.equal(valueUnder(await world.open(), 'a'), '99');
 });
 
-test('a snapshot taken while a sync is on the pool sees what that sync was for', async () => {
+test('taking a snapshot during a thread-pool sync makes the pending batch durable', async () => {
   const world = new World({ cruelty: 1, faults: { laterMs: [10, 10] } });
   const engine = await world.open();
   put(engine, keyOf('a'), recordOf(1, 'old'));
@@ -64,7 +64,7 @@ test('a snapshot taken while a sync is on the pool sees what that sync was for',
   assert.equal(valueUnder(await world.open(), 'a'), 'new');
 });
 
-test('expired values that may not be forgotten yet are not rewritten for ever', async () => {
+test('expired values above the horizon are not compacted repeatedly', async () => {
   const world = new World();
   const engine = await world.open({ tierRuns: 2 });
   engine.forgets(() => ({ horizon: 5, wallMs: world.clock.wallMs() }));
@@ -80,7 +80,7 @@ test('expired values that may not be forgotten yet are not rewritten for ever', 
   assert.ok(engine.parts.compactor.steps <= steps && steps < 5, `${engine.parts.compactor.steps} steps`);
 });
 
-test('a writer that never reads: 8 memtables behind is the bound, then writes are refused, and nothing is changed', async () => {
+test('with 8 memtables of unflushed data, writes are refused without effect but deletes succeed', async () => {
   const world = new World({ jobMs: [1e6, 1e6] });
   const engine = await world.open({ memtableBytes: 1000, logBytes: 1 << 30 });
   put(engine, keyOf('a'), recordOf(1, 'x'.repeat(9000)));

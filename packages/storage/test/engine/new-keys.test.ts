@@ -15,7 +15,7 @@ function asked({ parts: { cache } }: Engine): number {
   return cache.hits + cache.misses;
 }
 
-test('the tenth part of new keys asks tables for no more than the first, and little is written again', async () => {
+test('inserting new keys needs few block lookups and little compaction as the store grows', async () => {
   const world = new World();
   const engine = await world.open(SETTINGS);
   const blocks: number[] = [];
@@ -39,7 +39,7 @@ test('the tenth part of new keys asks tables for no more than the first, and lit
   for (let n = 0; n < 10 * PART; n += 997) assert.equal(valueUnder(engine, `key ${n}`), 'a value');
 });
 
-test('after a start keys of older tables are found, and new ones among them', async () => {
+test('after a restart, keys of both old and newly flushed tables are found', async () => {
   const world = new World();
   const first = await world.open(SETTINGS);
   for (let n = 0; n < PART; n += 1) put(first, keyOf(`key ${n}`), recordOf(n + 1, 'old'));
@@ -59,7 +59,7 @@ test('after a start keys of older tables are found, and new ones among them', as
   }
 });
 
-test('right after an absent key, keys of tables and of a frozen memtable are found', async () => {
+test('keys in tables and in a frozen memtable are found right after a lookup of an absent key', async () => {
   const world = new World();
   const engine = await world.open(SETTINGS);
   put(engine, keyOf('in a table'), recordOf(1, 'one'));

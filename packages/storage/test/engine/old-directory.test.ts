@@ -17,7 +17,7 @@ function check(engine: Engine, expected: readonly string[], when: string): void 
 }
 
 for (const directory of ['directory-0/log', 'directory-0/checkpoint']) {
-  test(`${directory} opens with all that is in it, again and again, flushed or not`, async () => {
+  test(`legacy ${directory} opens with all its data after restarts, before and after a flush`, async () => {
     const expected = expectedListing(directory);
     const world = worldWith(directory);
     check(await world.open(), expected, 'at first');
@@ -41,7 +41,7 @@ for (const directory of ['directory-0/log', 'directory-0/checkpoint']) {
     assert.equal(fourth.valueCount(1), valuesIn(expected, 1) + 1);
   });
 
-  test(`${directory}: what is written before the first flush is counted once, whatever crash comes`, async () => {
+  test(`legacy ${directory} keeps correct key counts after a crash during its first flush`, async () => {
     const expected = expectedListing(directory);
     for (let operation = 1; ; operation += 1) {
       const world = worldWith(directory);
@@ -72,7 +72,7 @@ for (const directory of ['directory-0/log', 'directory-0/checkpoint']) {
   });
 }
 
-test('a damaged old checkpoint file is refused, and in a salvage all else is kept and the file stays aside', async () => {
+test('a damaged legacy checkpoint file fails startup, and a salvage keeps the file and the intact data', async () => {
   const name = 'checkpoint-0000000004';
   const expected = expectedListing('directory-0/checkpoint');
   const image = worldWith('directory-0/checkpoint').disk.snapshot();

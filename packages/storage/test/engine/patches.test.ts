@@ -60,7 +60,7 @@ test('a refused batch is undone from the log or from saved records, across flush
   assert.ok(fromLog > 4, `${fromLog} of ${refusals} refusals were undone from the log`);
 });
 
-test('a refused batch is undone from saved records while the disk is short of room', async () => {
+test('a refused batch is undone from saved records while disk space is low', async () => {
   const story = await new PatchStory(1).open();
   story.change(30);
   story.engine.commitNow();
@@ -121,7 +121,7 @@ test('a crash at any disk operation leaves whole batches, and typed records only
   }
 });
 
-test('a directory keeps version 2 until its first typed record, and version 3 from then on', async () => {
+test('a directory keeps format version 2 until its first typed record, and version 3 from then on', async () => {
   const story = await new PatchStory(4).open();
   const { world } = story;
   put(story.engine, keyOf('string'), recordOf(1, 'value'));
@@ -142,7 +142,7 @@ test('a directory keeps version 2 until its first typed record, and version 3 fr
   assert.deepEqual(versionsOf(world), [3, 3]);
 });
 
-test('a first typed record is refused if there is no room for a segment of version 3', async () => {
+test('the first typed record is refused if there is no disk space for a segment of format version 3', async () => {
   const story = await new PatchStory(5).open({ aheadBytes: 2000 });
   const { engine, world } = story;
   put(engine, keyOf('string'), recordOf(1, 'value'));

@@ -10,7 +10,7 @@ import { keyOf, put, recordOf, World } from '../support/world.ts';
 
 const NOTHING: Backlog = { unflushedBytes: 0, memtableBytes: 1000, runs: 0, flushBytesPerSecond: 1e6 };
 
-test('no delay while nothing is behind; it rises without a jump, falls nowhere, and is never endless', () => {
+test('the write delay is 0 without a backlog, rises smoothly with it, and is at most 500 ms', () => {
   for (const unflushedBytes of [0, 500, 1000, 2000]) {
     assert.equal(delayMs(100_000, { ...NOTHING, unflushedBytes }), 0);
   }
@@ -28,7 +28,7 @@ test('no delay while nothing is behind; it rises without a jump, falls nowhere, 
   }
 });
 
-test('writers are slowed and not refused while flushes are slow, and memory keeps to its bound', async () => {
+test('slow flushes delay writers without refusing them, and memory stays bounded', async () => {
   const memtableBytes = 64 * 1024;
   const world = new World({ jobMs: [30, 30] });
   const engine = await world.open({ memtableBytes, segmentBytes: 16 * 1024, codec: 0 });
@@ -45,7 +45,7 @@ test('writers are slowed and not refused while flushes are slow, and memory keep
   assert.ok(most < 8 * memtableBytes, `${most} bytes not flushed`);
 });
 
-test('what is not flushed is bounded, too, where batches are too small to be delayed', async () => {
+test('unflushed data stays bounded by refusing writes when commits bypass the write delay', async () => {
   const memtableBytes = 64 * 1024;
   const world = new World({ jobMs: [3000, 3000] });
   const engine = await world.open({ memtableBytes, segmentBytes: 16 * 1024, codec: 0 });

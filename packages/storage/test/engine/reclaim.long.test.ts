@@ -106,7 +106,7 @@ for (const [where, count] of [
   }
 }
 
-test('a few large values among many small ones are freed, while their tombstones stay', async () => {
+test('a few deleted large values among many small ones are freed, although their tombstones stay', async () => {
   const store = await new Store().open();
   store.keepsTombstones = true;
   await store.write('small', 4000, 'v');
@@ -131,14 +131,14 @@ test('large values that are overwritten by small ones are freed', async () => {
   store.requireAtMost(200 * KIB);
 });
 
-test('the log of one key that was overwritten in place is freed', async () => {
+test('the log space of one repeatedly overwritten key is freed', async () => {
   const store = await new Store().open();
   for (let round = 0; round < 100; round += 1) await store.write('hot', 1, LARGE.repeat(16));
   await store.wait(MINUTE_MS);
   store.requireAtMost(100 * KIB);
 });
 
-test('an idle engine without garbage rewrites nothing, and its checks come to an end', async () => {
+test('an idle engine without garbage rewrites nothing, and stops its periodic checks', async () => {
   const store = await new Store().open();
   await store.write('large', 1200, LARGE);
   await store.wait(100);
@@ -148,7 +148,7 @@ test('an idle engine without garbage rewrites nothing, and its checks come to an
   assert.deepEqual([flusher.flushedBytes, compactor.steps], before);
 });
 
-test('under a steady load of short-lived values a follower keeps little more than the live ones', async () => {
+test('under a steady load of short-lived values, the tables of a follower stay below 1.8x the live data', async () => {
   const store = await new Store().open();
   store.keepsTombstones = true;
   const value = LARGE.repeat(5);
@@ -190,7 +190,7 @@ test('a manual compaction drops tombstones at the bottom once the horizon has pa
   assert.equal(entries(), 90);
 });
 
-test('a manual compaction reports a lack of space, and damage', async () => {
+test('a manual compaction reports no-space on a full disk, and damaged for a corrupt table', async () => {
   const store = await new Store().open();
   await store.write('large', 1200, LARGE);
   await store.wait(MINUTE_MS);
@@ -202,7 +202,7 @@ test('a manual compaction reports a lack of space, and damage', async () => {
   assert.equal((await store.compact()).state, 'damaged');
 });
 
-test('the log that a start replays counts towards logBytes', async () => {
+test('the log replayed at startup counts towards the logBytes limit', async () => {
   const world = new World();
   for (let start = 1; start <= 8; start += 1) {
     const engine = await world.open({ logBytes: 100 * KIB });

@@ -38,7 +38,7 @@ function check(engine: Engine): void {
 }
 
 for (const how of ['stopped', 'killed']) {
-  test(`a directory of ec3adf9 that was ${how} opens whole, again and again`, async () => {
+  test(`a directory that release ec3adf9 left when ${how} opens with all data, also after new writes`, async () => {
     const world = worldWith(`ec3adf9/${how}`);
     const first = await world.open();
     check(first);

@@ -57,7 +57,7 @@ class Story {
   }
 }
 
-test('every key shows what it had before the refused batch, however long ago that was written', async () => {
+test('a refused batch restores the previous value of every key, however old', async () => {
   let restored = 0;
   for (let seed = 1; seed <= 60; seed += 1) {
     const story = new Story(seed);
@@ -81,7 +81,7 @@ test('every key shows what it had before the refused batch, however long ago tha
   assert.ok(restored > 60, `${restored} times from the log`);
 });
 
-test('the log is asked once: while the disk is full replaced records are saved', async () => {
+test('only the first refused batch is undone from the log, because later ones save the old records', async () => {
   const world = new World();
   const events = new Events();
   const engine = await world.open(OPTIONS, events);
@@ -99,7 +99,7 @@ test('the log is asked once: while the disk is full replaced records are saved',
   }
 });
 
-test('a log that cannot say what was replaced stops the node: nobody is shown a value by guessing', async () => {
+test('the engine stops if a refused batch cannot be undone because the log is corrupt', async () => {
   const story = new Story(1);
   await story.open();
   for (const key of KEYS) {

@@ -86,7 +86,7 @@ for (const [memtableMb, logMb] of [
   [16, 64],
   [64, 512],
 ] as const) {
-  test(`writes come back when every second value is deleted, memtables of ${memtableMb} MB`, async () => {
+  test(`writes resume on a full disk after half the values are deleted (${memtableMb} MB memtables)`, async () => {
     const disk = new SmallDisk();
     await disk.open(memtableMb * MB, logMb * MB);
     await disk.fill();
@@ -104,7 +104,7 @@ for (const [memtableMb, logMb] of [
   });
 }
 
-test('writes come back where compactions had fallen behind, and nothing is at the bottom', async () => {
+test('writes resume after deletes on a full disk with many uncompacted runs and no bottom level', async () => {
   const disk = new SmallDisk();
   // Require so many sorted runs for a compaction that none starts before the disk is full.
   await disk.open(8 * MB, 64 * MB, { tierRuns: 1000 });

@@ -29,7 +29,7 @@ async function openLevel(path: string): Promise<Level | undefined> {
   }
 }
 
-test('the engine and LevelDB hold the same, in the same order', async (context) => {
+test('after random puts and deletes, the engine and LevelDB have the same contents in the same order', async (context) => {
   const path = mkdtempSync(join(tmpdir(), 'torc-level-'));
   const level = await openLevel(path);
   if (level === undefined) return context.skip('classic-level does not load here');

@@ -1,4 +1,4 @@
-/** Runs seeded random scenarios on the engine (see `support/engine-story.ts`). Set `STORY` to run a single seed. */
+/** Runs seeded random scenarios on the engine (see `support/engine-scenario.ts`). Set `STORY` to run a single seed. */
 import assert from 'node:assert/strict';
 import { env } from 'node:process';
 import { test } from 'node:test';
@@ -16,7 +16,7 @@ const BRANCHES = [
 ];
 
 for (const syncEveryMs of [0, 100]) {
-  test(`nothing is lost, comes back or is forgotten, ${syncEveryMs === 0 ? 'synced at once' : 'synced by a timer'}`, async () => {
+  test(`random faults lose no write and leave no call pending (syncEveryMs ${syncEveryMs})`, async () => {
     const reached = new Set<string>();
     const only = env.STORY === undefined ? undefined : Number(env.STORY);
     for (let seed = only ?? 1; seed <= (only ?? SEEDS); seed += 1) {

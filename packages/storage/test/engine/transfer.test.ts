@@ -90,7 +90,7 @@ function tableFiles(world: World): string[] {
   return world.names().filter((name) => name.startsWith('table-'));
 }
 
-test('a range arrives as the sender reads it, at the bottom, and stays over a restart', async () => {
+test('an imported range matches the source, lands in the bottom run and survives a restart', async () => {
   for (let seed = 1; seed <= 4; seed += 1) {
     const from = await sender(seed);
     const world = new World({ seed: -seed });
@@ -107,7 +107,7 @@ test('a range arrives as the sender reads it, at the bottom, and stays over a re
   }
 });
 
-test('a range between the keys of a table of the bottom gets a run of its own', async () => {
+test('an imported range that overlaps a bottom table gets its own sorted run', async () => {
   const from = await sender(1);
   const world = new World();
   const engine = await world.open({ ...TINY, tableBytes: 1 << 20 });
@@ -120,7 +120,7 @@ test('a range between the keys of a table of the bottom gets a run of its own', 
   assertEqual(engine, from.engine, 'both runs');
 });
 
-test('after a crash at any operation the range is whole or empty, and no file is left over', async () => {
+test('after a crash at any point of an import, the range is complete or empty, with no leftover file', async () => {
   const from = await sender(2);
   const slices = await slicesOf(from);
   for (let [operation, isOver] = [1, false]; !isOver; operation += 1) {
@@ -140,7 +140,7 @@ test('after a crash at any operation the range is whole or empty, and no file is
   }
 });
 
-test('a range that was written to meanwhile, or is not due any more, is not installed and leaves no file', async () => {
+test('an import is not installed and leaves no file if its range was written to or is no longer wanted', async () => {
   const slices = await slicesOf(await sender(3));
   for (const isDue of [true, false]) {
     const world = new World();
@@ -154,7 +154,7 @@ test('a range that was written to meanwhile, or is not due any more, is not inst
   }
 });
 
-test('a wrong bit, keys of another range and a full disk fail the import, and leave no file', async () => {
+test('a flipped bit, keys outside the range or a full disk fail the import, and leave no file', async () => {
   const slices = await slicesOf(await sender(4));
   const flipped = slices.map((slice) => slice.slice());
   const block = decodeSlice(flipped.at(-2) as Uint8Array).extents[0]?.bytes as Uint8Array;
@@ -173,18 +173,18 @@ test('a wrong bit, keys of another range and a full disk fail the import, and le
   }
 });
 
-test('a range is measured by the blocks that it has in tables', async () => {
+test('hasMinTableBytes reports whether the table blocks of a range reach a given size', async () => {
   const snapshot = (await sender(5)).engine.snapshots.take();
   const has = (range: KeyRange): boolean => hasTableBytes(snapshot, range, new SimCompressor(), 3000);
   assert.deepEqual([has(RANGE), has(rangeOf(0x70, 0x71))], [true, false]);
 });
 
-test('the example of the protocol is a source that has ended', () => {
+test('the documented example slice decodes as the end marker of one source', () => {
   const { extents, sources } = decodeSlice(Uint8Array.of(1, 0, 0, 0, 0, 0, 0));
   assert.deepEqual([sources, extents.map(({ sizes }) => sizes)], [1, [[]]]);
 });
 
-test('an import raises the version of the manifest if it has a typed record', async () => {
+test('an import with a typed record raises the format version of the manifest', async () => {
   const [from, to] = [new World(), new World()];
   const source = { world: from, engine: await from.open(TINY) };
   const engine = await to.open(TINY);

@@ -22,7 +22,7 @@ function hashOfKey(n: number): number {
   return keyHash(0, RAW, 0, RAW.length, 11, 22);
 }
 
-test('no false negative, whatever the hashes and the bits', () => {
+test('a Bloom filter has no false negatives for any hashes and bits per key', () => {
   fc.assert(
     fc.property(
       fc.array(fc.nat(0xffffffff), { minLength: 1, maxLength: 300 }),
@@ -57,7 +57,7 @@ function theory(keys: number, bits: number, probes: number): number {
   return filled.reduce((sum, p, f) => sum + p * (f / bits) ** probes, 0);
 }
 
-test('false positives are within 20 % of theory from 1 to 10,000 keys', () => {
+test('the false positive rate is within 20 % of theory from 1 to 10,000 keys', () => {
   for (const [keys, bitsPerKey] of [
     [1, 10],
     [2, 30],
@@ -92,14 +92,14 @@ test('false positives are within 20 % of theory from 1 to 10,000 keys', () => {
   }
 });
 
-test('bits per key give the probes of the textbook, within bounds', () => {
+test('the number of probes is bits per key times ln 2, clamped to 1 to 30', () => {
   assert.deepEqual(
     [0.1, 1, 5, 10, 12.3, 100].map((bits) => probesFor(bits)),
     [1, 1, 3, 7, 9, 30],
   );
 });
 
-test('a filter whose numbers do not agree with its size is not sound', () => {
+test('a filter with an invalid trailer is detected as malformed, and matches every key', () => {
   const filter = buildFilter(Uint32Array.of(1, 2, 3), 3, 10);
   const numbersAt = filter.length - FILTER_TRAILER_BYTES;
   for (const [at, value] of [

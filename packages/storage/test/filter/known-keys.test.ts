@@ -19,7 +19,7 @@ function fill(known: KnownKeys, seed: number, count: number): number[] {
   });
 }
 
-test('it knows every key that was added, through every view of its memory, and at ten bits a key few others', () => {
+test('the global key filter has no false negatives, and under 3 % false positives at 10 bits per key', () => {
   const known = KnownKeys.forMemory(MEMORY);
   const hashes = fill(new KnownKeys(known.buffer), 1, BITS / 10);
   assert.ok(hashes.every((hash) => known.mayHave(hash)));
@@ -29,7 +29,7 @@ test('it knows every key that was added, through every view of its memory, and a
   assert.ok(passed > 0 && passed < 20_000 * 0.03, `${passed} of 20000 absent keys pass`);
 });
 
-test('a fresh one takes over when it is crowded by keys that are gone, not when they are all there', () => {
+test('a saturated global key filter is replaced only if most of its keys have been deleted', () => {
   const known = KnownKeys.forMemory(MEMORY);
   fill(known, 1, BITS / 10);
   assert.equal(known.forEntries(10), known);

@@ -22,7 +22,7 @@ function none(report: FsckReport): void {
   assert.deepEqual(brief([...report.errors, ...report.warnings, ...report.notes]), []);
 }
 
-test('a healthy directory has nothing to be said about, all of it was looked at, and nothing is written', async () => {
+test('fsck checks all of a healthy directory, reports no findings and writes nothing', async () => {
   const directory = await healthy();
   const { disk } = directory;
   const [before, operations] = [disk.digest(), disk.operations];
@@ -36,7 +36,7 @@ test('a healthy directory has nothing to be said about, all of it was looked at,
   assert.deepEqual([disk.digest(), disk.operations], [before, operations]);
 });
 
-test('every flipped byte of a table is an error in that file', async () => {
+test('fsck reports any flipped byte of a table as an error in that file', async () => {
   const limits = { entries: 9, dataBytes: 1 << 20 };
   for (const settings of [{ codec: 1, blockBytes: 400 }, { filterBitsPerKey: 0 }] as const) {
     const directory = Directory.make();
@@ -54,7 +54,7 @@ test('every flipped byte of a table is an error in that file', async () => {
   }
 });
 
-test('every flipped byte of a manifest or of a log is an error in that file; but the closing mark is a tail', async () => {
+test('fsck reports any flipped byte of a manifest or log as an error, except in the closing frame', async () => {
   const { image } = await healthy();
   for (const path of [manifestName(1), logName(4), logName(5)]) {
     const directory = Directory.from(image);
@@ -73,7 +73,7 @@ test('every flipped byte of a manifest or of a log is an error in that file; but
   }
 });
 
-test('files cut at any length never pass as what they were', async () => {
+test('fsck reports a table, manifest or log segment that is truncated at any length', async () => {
   const { image } = await healthy();
   for (const path of [tableName(2), manifestName(1), logName(4)]) {
     const size = fileBytes(Directory.from(image).disk, path);
@@ -91,7 +91,7 @@ test('files cut at any length never pass as what they were', async () => {
   }
 });
 
-test('a lost file is an error that names it', async () => {
+test('fsck reports a missing table, log segment or manifest as an error that names the file', async () => {
   const { image } = await healthy();
   for (const path of [tableName(3), logName(4)]) {
     const directory = Directory.from(image);
@@ -109,14 +109,14 @@ test('a lost file is an error that names it', async () => {
   assert.match(brief(errors)[0] ?? '', /^manifest: the directory has tables but no manifest/);
 });
 
-test('a segment under the name of another is an error', async () => {
+test('fsck reports a log segment whose header does not match its file name', async () => {
   const directory = Directory.from((await healthy()).image);
   directory.disk.remove(logName(5));
   directory.disk.link(logName(4), logName(5));
   assert.ok(brief(directory.fsck().errors).some((line) => line.includes('the header belongs to segment 4')));
 });
 
-test('a table under the name of another is an error, and so is one that the manifest describes otherwise', async () => {
+test('fsck reports a table that does not match its file name or its manifest entry', async () => {
   const directory = Directory.from((await healthy()).image);
   directory.disk.rename(tableName(1), tableName(2));
   const { errors } = directory.fsck();
@@ -136,7 +136,7 @@ test('a table under the name of another is an error, and so is one that the mani
   ]);
 });
 
-test('runs that overlap, holes and marks that mean nothing, and ranges that are marked are named', async () => {
+test('fsck reports overlapping tables in a run, useless obsolete ranges and ranges marked as damaged', async () => {
   const directory = Directory.make();
   const one = directory.writeTable(1, entriesOf(0, 10));
   const two = directory.writeTable(2, entriesOf(9, 10));
@@ -159,7 +159,7 @@ test('runs that overlap, holes and marks that mean nothing, and ranges that are 
   ]);
 });
 
-test('damage among keys that are obsolete in their table is only noted', async () => {
+test('fsck reports damage in an obsolete key range as a note, not as an error', async () => {
   const directory = Directory.make();
   const meta = directory.writeTable(1, entriesOf(0, 100), { settings: { blockBytes: 400 } });
   const repaired = { from: new Uint8Array(0), to: engineKey('{t}000050') };
@@ -170,14 +170,14 @@ test('damage among keys that are obsolete in their table is only noted', async (
   assert.match(notes.find(({ path }) => path === tableName(1))?.means ?? '', /No read uses/);
 });
 
-test('a filter that denies its keys is an error', async () => {
+test('fsck reports a Bloom filter with false negatives as an error', async () => {
   const directory = Directory.make();
   const meta = directory.writeTable(1, entriesOf(0, 10), { settings: { hashKey0: 12345 } });
   await directory.append({ put: [placed(meta)] });
   assert.match(brief(directory.fsck().errors)[0] ?? '', /a Bloom filter rules out a key that is in the table/);
 });
 
-test('what a crash leaves is noted, and what is not of Torc too', async () => {
+test('fsck reports crash leftovers and unknown files as notes', async () => {
   const directory = Directory.from((await healthy()).image);
   const { disk } = directory;
   const known = ['LOCK', 'reserve', 'identity', 'users', 'functions'];
@@ -202,7 +202,7 @@ test('what a crash leaves is noted, and what is not of Torc too', async () => {
   ]);
 });
 
-test('an empty directory, one that only has a log, and one from before there were manifests are said to be what they are', () => {
+test('fsck distinguishes an empty directory, a log without its manifest and the legacy format', () => {
   const directory = Directory.make();
   directory.disk.remove(manifestName(1));
   assert.match(brief(directory.fsck().notes)[0] ?? '', /no manifest, tables or log/);
@@ -218,7 +218,7 @@ test('an empty directory, one that only has a log, and one from before there wer
   assert.ok(brief(old.notes).includes(': no manifest'), brief(old.notes).join());
 });
 
-test('bytes that the disk does not give are an error, and the rest is checked', async () => {
+test('fsck reports a disk read error as a single error', async () => {
   const directory = Directory.from((await healthy()).image);
   directory.disk.faults.failNth('read', 30);
   const { errors } = directory.fsck();

@@ -17,7 +17,7 @@ function portsOf({ disk, random }: Directory): InspectPorts {
   return { disk, compressor, random };
 }
 
-test('a directory is told as what it is made of, and not written to', async () => {
+test('inspecting a directory lists its runs, tables, log segments and totals, and writes nothing', async () => {
   const directory = await healthy();
   const { disk } = directory;
   const [before, operations] = [disk.digest(), disk.operations];
@@ -53,7 +53,7 @@ test('a directory is told as what it is made of, and not written to', async () =
   assert.deepEqual([disk.digest(), disk.operations], [before, operations]);
 });
 
-test('a table is told by its codecs, blocks and restart points; entries are shown from the first', async () => {
+test('a table report gives the codecs, blocks, restart points and first entries', async () => {
   const directory = await healthy();
   const one = inspectTable(portsOf(directory), 1, { ...OPTIONS, entries: 10 });
   assert.equal(one.partitions, 3);
@@ -69,7 +69,7 @@ test('a table is told by its codecs, blocks and restart points; entries are show
   assert.ok((sampled.data?.blocks ?? 0) <= 5 && (sampled.data?.blocks ?? 0) >= 3);
 });
 
-test('the measured rate of false positives is that of theory, within a fifth', () => {
+test('the reported false positive rate of a Bloom filter is within 20 % of theory', () => {
   const directory = Directory.make();
   const entries = randomEntries(directory.random.fork('entries'), 20_000);
   for (const [number, bits] of [
@@ -86,7 +86,7 @@ test('the measured rate of false positives is that of theory, within a fifth', (
   assert.equal(inspectTable(portsOf(directory), 3, { ...OPTIONS, probes: 10 }).filter, undefined);
 });
 
-test('no flipped byte keeps a directory from being told, as far as it can be read', async () => {
+test('a directory with a flipped byte in any file can still be inspected', async () => {
   const { image } = await healthy();
   const directory = Directory.from(image);
   const ports = portsOf(directory);
@@ -110,7 +110,7 @@ test('no flipped byte keeps a directory from being told, as far as it can be rea
   }
 });
 
-test('a log and a manifest say how they end', async () => {
+test('log and manifest reports say whether the file ends cleanly closed, complete or torn', async () => {
   const directory = await healthy();
   const { disk } = directory;
   assert.equal(inspectManifest(disk, 1).reading?.end, 'closed');

@@ -43,7 +43,7 @@ function walk(block: Uint8Array): { problem: string | undefined; keys: Uint8Arra
   return { problem, keys: found };
 }
 
-test('what the writer made passes, key by key', () => {
+test('a block from the builder passes validation and yields its keys in order', () => {
   fc.assert(
     fc.property(keys, (rising) => {
       assert.deepEqual(walk(build(rising)), { problem: undefined, keys: rising });
@@ -52,7 +52,7 @@ test('what the writer made passes, key by key', () => {
   );
 });
 
-test('what passes has keys that rise, whatever was done to it', () => {
+test('a mutated block passes validation only if its keys still ascend', () => {
   fc.assert(
     fc.property(keys, fc.nat(), fc.nat(255), (rising, at, value) => {
       const block = build(rising);
@@ -67,13 +67,13 @@ test('what passes has keys that rise, whatever was done to it', () => {
   );
 });
 
-test('an entry with the reserved bit is refused', () => {
+test('an entry with the reserved bit set is rejected', () => {
   const block = build([Uint8Array.of(0, 0, 0, 0, 0, 0, 1)]);
   block[2] = (block[2] as number) | 1;
   assert.notEqual(walk(block).problem, undefined);
 });
 
-test('keys out of order, keys that share too little, short keys and wrong restart points are refused', () => {
+test('unsorted keys, short keys, too short shared prefixes and wrong restart points are rejected', () => {
   const key = (...tail: number[]): Uint8Array => Uint8Array.from([0, 0, 0, 0, 0, 0, ...tail]);
   assert.match(walk(build([key(2), key(1)])).problem ?? '', /not in ascending order/);
   assert.match(walk(build([key(1), key(1)])).problem ?? '', /not in ascending order/);

@@ -48,7 +48,7 @@ function keysIn(table: Table, block: TableBlock): Uint8Array[] {
   return keys;
 }
 
-test('blocks tile the file, ranges tile the keys, and each range is found again by the offset', () => {
+test('blocks cover the file and the key space without gaps, and an offset maps to its key range', () => {
   for (let seed = 0; seed < 12; seed += 1) {
     const { table, keys } = make(seed);
     let endBytes = TABLE_HEADER_BYTES;
@@ -77,7 +77,7 @@ test('blocks tile the file, ranges tile the keys, and each range is found again 
   }
 });
 
-test('a damaged index stands for its partition, and the walk goes on behind it', () => {
+test('a damaged index block is listed with the key range of its partition, and iteration continues', () => {
   const { world, table } = make(3);
   const before = [...tableBlocks(table, compressor)];
   const indexes = before.filter(({ type }) => type === BLOCK_INDEX);
@@ -96,7 +96,7 @@ test('a damaged index stands for its partition, and the walk goes on behind it',
   assert.deepEqual(broken.range.to, lost.at(-1)?.range.to);
 });
 
-test('the check of a table names exactly the blocks that are damaged, each with its keys', () => {
+test('a table check reports exactly the damaged blocks, each with its key range', () => {
   const { world, table } = make(5);
   const blocks = [...tableBlocks(table, compressor)].filter(({ type }) => type === BLOCK_DATA);
   const random = new SimRandom(9);

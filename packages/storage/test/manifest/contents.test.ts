@@ -11,7 +11,7 @@ const EMPTY = emptyContents({ hashKey0: 1, hashKey1: -2 });
 const all = (edits: readonly VersionEdit[]): ManifestContents =>
   edits.reduce((sum, edit) => applyEdit(sum, edit), EMPTY);
 
-test('edits add up, and change nothing in place', () => {
+test('edits accumulate without mutating the earlier contents', () => {
   const before = all(EDITS.slice(0, 2));
   const copy = structuredClone(before);
   const after = applyEdit(before, EDITS[2] as VersionEdit);
@@ -22,7 +22,7 @@ test('edits add up, and change nothing in place', () => {
   assert.deepEqual([after.hashKey0, after.hashKey1], [1, -2]);
 });
 
-test('counts that are replaced and changed in one edit are replaced first', () => {
+test('an edit with both counts and countChanges applies the changes to the new counts', () => {
   const edit = {
     counts: new Map([
       [0, 5],
@@ -43,34 +43,34 @@ test('counts that are replaced and changed in one edit are replaced first', () =
   );
 });
 
-test('the number of a table that was put is not given out again, whatever the edit says', () => {
+test('nextTable stays above every added table, even if the edit gives a lower value', () => {
   assert.equal(applyEdit(EMPTY, { put: [table(7)], nextTable: 3 }).nextTable, 8);
 });
 
 const REFUSED: readonly (readonly [string, VersionEdit])[] = [
-  ['a table that does not live is removed', { removed: [1] }],
-  ['a table is removed twice', { removed: [5, 5] }],
-  ['a table is put twice', { put: [table(20), table(20)] }],
-  ['a table comes and goes', { put: [table(5)], removed: [5] }],
-  ['the log floor goes back', { logFloor: 3 }],
-  ['the next table goes back', { nextTable: 9 }],
-  ['keys out of order', { put: [{ ...table(20), meta: { ...table(20).meta, firstKey: asciiBytes('z') } }] }],
-  ['holes out of order', { put: [table(20, { holes: [range('c', 'd'), range('a', 'b')] })] }],
-  ['holes that overlap', { put: [table(20, { holes: [range('a', 'c'), range('b', 'd')] })] }],
-  ['a hole behind one without end', { put: [table(20, { holes: [range('a'), range('b', 'd')] })] }],
-  ['a hole with nothing in it', { put: [table(20, { holes: [range('a', 'a')] })] }],
-  ['damaged ranges out of order', { put: [table(20, { damaged: [range('c', 'd'), range('a', 'b')] })] }],
-  ['a count too large', { counts: new Map([[1, Number.MAX_SAFE_INTEGER]]), countChanges: new Map([[1, 1]]) }],
+  ['it removes an unknown table', { removed: [1] }],
+  ['it removes a table twice', { removed: [5, 5] }],
+  ['it adds a table twice', { put: [table(20), table(20)] }],
+  ['it adds and removes the same table', { put: [table(5)], removed: [5] }],
+  ['it lowers logFloor', { logFloor: 3 }],
+  ['it lowers nextTable', { nextTable: 9 }],
+  ['firstKey > lastKey', { put: [{ ...table(20), meta: { ...table(20).meta, firstKey: asciiBytes('z') } }] }],
+  ['dropped ranges are unsorted', { put: [table(20, { holes: [range('c', 'd'), range('a', 'b')] })] }],
+  ['dropped ranges overlap', { put: [table(20, { holes: [range('a', 'c'), range('b', 'd')] })] }],
+  ['a range follows an unbounded one', { put: [table(20, { holes: [range('a'), range('b', 'd')] })] }],
+  ['a dropped range is empty', { put: [table(20, { holes: [range('a', 'a')] })] }],
+  ['damaged ranges are unsorted', { put: [table(20, { damaged: [range('c', 'd'), range('a', 'b')] })] }],
+  ['a count overflows', { counts: new Map([[1, Number.MAX_SAFE_INTEGER]]), countChanges: new Map([[1, 1]]) }],
 ];
 
 for (const [what, edit] of REFUSED) {
-  test(`refused: ${what}`, () => {
+  test(`an edit is rejected if ${what}`, () => {
     assert.throws(() => applyEdit(all(EDITS), edit), InvariantError);
     assert.throws(() => applyEdit(all(EDITS), edit, (detail) => new RangeError(detail)), RangeError);
   });
 }
 
-test('of an edit behind a lost one, what fits is applied', () => {
+test('after a lost edit, only the consistent parts of a later edit are applied', () => {
   const contents = all(EDITS);
   const edit = { put: [table(30)], removed: [5, 77], logFloor: 1, nextTable: 2 };
   const after = applyEdit(contents, fittingEdit(contents, edit));

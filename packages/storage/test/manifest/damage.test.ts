@@ -62,7 +62,7 @@ function flipped({ image }: Made, offset: number): ReturnType<typeof outcome> {
   return outcome(world);
 }
 
-test('a flip in any byte of a manifest that was closed cleanly is damage at the frame it hit, or cuts the mark alone', async () => {
+test('a flipped byte in a cleanly closed manifest is damage at its frame, except in the closing frame', async () => {
   const made = await make(true);
   const markAt = made.bytes.length - 32;
   for (let offset = 0; offset < made.bytes.length; offset += 1) {
@@ -77,7 +77,7 @@ test('a flip in any byte of a manifest that was closed cleanly is damage at the 
   }
 });
 
-test('without the mark, flips in the last frame alone pass for a torn tail: that edit is cut, and the cut is told', async () => {
+test('without a closing frame, a flipped byte in the last edit is reported as a torn tail', async () => {
   const made = await make(false);
   const last = made.entries.at(-1) as ManifestEntry;
   for (let offset = 0; offset < made.bytes.length; offset += 1) {
@@ -87,7 +87,7 @@ test('without the mark, flips in the last frame alone pass for a torn tail: that
   }
 });
 
-test('a manifest without edits has no byte that may be flipped unnoticed or cut', async () => {
+test('any flipped byte or truncation of a manifest with only a snapshot is reported as damage', async () => {
   const world = new World();
   const fresh = open(world).manifest;
   await appendAll(world, fresh, EDITS);
@@ -106,7 +106,7 @@ test('a manifest without edits has no byte that may be flipped unnoticed or cut'
   }
 });
 
-test('cut at any length: damage inside the snapshot, behind it the edits that are whole, and the cut is told', async () => {
+test('truncation is damage within the snapshot, and after it discards only the incomplete edits', async () => {
   for (const made of [await make(false), await make(true)]) {
     const snapshot = made.entries[0] as ManifestEntry;
     for (let size = 0; size <= made.bytes.length; size += 1) {
@@ -137,7 +137,7 @@ function withForged({ image, bytes, entries }: Made, payload: readonly number[],
   return world;
 }
 
-test('a sound frame that does not parse or does not fit is damage, also as the last: never passed over', async () => {
+test('a frame with a valid checksum but a malformed or inconsistent edit is damage, even if it is last', async () => {
   const made = await make(false);
   const forged: readonly (readonly [readonly number[], number, string])[] = [
     [[99, 1], FRAME_ENTRIES, 'an item of a later release'],
@@ -156,7 +156,7 @@ test('a sound frame that does not parse or does not fit is damage, also as the l
   }
 });
 
-test('a manifest under the number of another is damage', async () => {
+test('a manifest whose header does not match its file name is reported as damage', async () => {
   const made = await make(true);
   const world = World.from(made.image);
   world.disk.rename(PATH, manifestName(3));
@@ -164,7 +164,7 @@ test('a manifest under the number of another is damage', async () => {
   assert.ok(result instanceof DamageError && result.path === manifestName(3));
 });
 
-test('the highest manifest is never passed over in silence for an older one', async () => {
+test('a damaged newest manifest fails recovery instead of falling back to an older one', async () => {
   const world = await withTwo();
   for (const offset of [5, 50, 70, 100]) {
     const damaged = World.from(world.disk.snapshot());
@@ -174,7 +174,7 @@ test('the highest manifest is never passed over in silence for an older one', as
   }
 });
 
-test('a salvage falls back to the newest manifest that is whole, says so, and keeps the files aside', async () => {
+test('a salvage falls back to the newest intact manifest, reports that, and preserves the old files', async () => {
   const world = await withTwo();
   const older = readManifest(world.disk, manifestName(1));
   world.disk.flipBit(manifestName(2), 70, 1);
@@ -191,14 +191,14 @@ test('a salvage falls back to the newest manifest that is whole, says so, and ke
   assert.deepEqual(again.manifest.contents, manifest.contents);
 });
 
-test('a salvage of the only manifest, with its snapshot damaged, is still an error', async () => {
+test('a salvage fails if the snapshot of the only manifest is damaged', async () => {
   const { image } = await make(true);
   const world = World.from(image);
   world.disk.flipBit(PATH, 70, 1);
   assert.throws(() => open(world, { salvage: true }), DamageError);
 });
 
-test('a salvage goes on behind each damaged edit, with what still fits', async () => {
+test('a salvage skips a damaged edit and applies the later ones', async () => {
   const made = await make(true);
   for (const [at, entry] of made.entries.entries()) {
     if (at === 0) continue;

@@ -15,7 +15,7 @@ function encode(edit: VersionEdit): { bytes: Uint8Array; items: number } {
   return { bytes: writer.bytes.slice(0, writer.end), items };
 }
 
-test('an edit comes back as it was written', () => {
+test('an edit round-trips through its encoding', () => {
   fc.assert(
     fc.property(edits, (edit) => {
       const { bytes, items } = encode(edit);
@@ -25,7 +25,7 @@ test('an edit comes back as it was written', () => {
   );
 });
 
-test('contents come back out of the edit that is their snapshot, with the secret', () => {
+test('manifest contents and the hash keys round-trip through a snapshot edit', () => {
   const secret = fc.integer();
   const tables = fc.uniqueArray(placedTables(fc.nat(500)), { maxLength: 6, selector: ({ meta }) => meta.number });
   fc.assert(
@@ -42,7 +42,7 @@ test('contents come back out of the edit that is their snapshot, with the secret
   );
 });
 
-test('an edit that is cut anywhere, or counts its items wrong, does not parse', () => {
+test('an edit that is truncated or has a wrong item count is rejected', () => {
   for (const edit of EDITS) {
     const { bytes, items } = encode(edit);
     for (let end = 0; end < bytes.length; end += 1) {
@@ -54,7 +54,7 @@ test('an edit that is cut anywhere, or counts its items wrong, does not parse', 
   }
 });
 
-test('any bytes at all are an edit or an item error', () => {
+test('arbitrary bytes either decode as an edit or throw a CodecError', () => {
   const tagged = fc.tuple(fc.integer({ min: 1, max: 9 }), fc.uint8Array({ maxLength: 60 }));
   fc.assert(
     fc.property(tagged, fc.nat(5), ([tag, rest], items) => {
@@ -71,13 +71,13 @@ test('any bytes at all are an edit or an item error', () => {
   );
 });
 
-test('an item of a kind that this release does not know does not parse', () => {
+test('an item with an unknown tag is rejected', () => {
   for (const tag of [0, 9, 255]) {
     assert.throws(() => readEdit(Uint8Array.of(tag, 0), 0, 2, 1), /tag \d+, possibly written by a later release/);
   }
 });
 
-test('what may stand once may not stand twice', () => {
+test('a duplicate single-valued item or map key is rejected', () => {
   for (const item of [
     [4, 1],
     [5, 0],
@@ -93,14 +93,14 @@ test('what may stand once may not stand twice', () => {
   assert.throws(() => readEdit(Uint8Array.of(5, 2, 1, 0, 1, 1, 0, 2), 0, 8, 1), /duplicate map key/);
 });
 
-test('a count is not believed beyond the bytes that are there', () => {
+test('a count that exceeds the remaining bytes is rejected', () => {
   const writer = new ByteWriter();
   writer.u8(5);
   writer.varint(Number.MAX_SAFE_INTEGER);
   assert.throws(() => readEdit(writer.bytes, 0, writer.end, 1), CodecError);
 });
 
-test('a number has one form, and stays a safe integer', () => {
+test('safe integers round-trip, and non-canonical or oversized encodings are rejected', () => {
   fc.assert(
     fc.property(fc.maxSafeInteger(), (value) => {
       const writer = new ByteWriter();

@@ -53,7 +53,7 @@ function assertFound(world: World, allowed: readonly ManifestContents[], what: s
 }
 
 for (const how of SYNC_FAILURES) {
-  test(`a sync that fails (${how}), at any place, stops the manifest for good`, async () => {
+  test(`any failed sync (${how}) stops the manifest permanently`, async () => {
     for (let nth = 1; ; nth += 1) {
       const world = new World();
       const { manifest } = open(world, ROLLS);
@@ -74,7 +74,7 @@ for (const how of SYNC_FAILURES) {
   });
 }
 
-test('a sync for which there is no room is a failed sync all the same: the manifest stops', async () => {
+test('a sync that fails with a full disk also stops the manifest', async () => {
   for (let nth = 1; nth <= EDITS.length; nth += 1) {
     const world = new World();
     const { manifest } = open(world, ROLLS);
@@ -86,7 +86,7 @@ test('a sync for which there is no room is a failed sync all the same: the manif
   }
 });
 
-test('any call that fails with an error other than a full disk stops the manifest, or does no harm', async () => {
+test('any disk error other than a full disk stops the manifest or is harmless', async () => {
   const kinds: readonly OperationKind[] = ['create', 'write', 'rename', 'syncDirectory', 'remove', 'list'];
   for (const kind of kinds) {
     for (let nth = 1; ; nth += 1) {
@@ -103,7 +103,7 @@ test('any call that fails with an error other than a full disk stops the manifes
 });
 
 for (const kind of ['write', 'create'] as const) {
-  test(`a full disk at the nth ${kind} refuses at most that edit, and the next ones succeed`, async () => {
+  test(`a full disk in any ${kind} call refuses at most one edit, and later edits succeed`, async () => {
     let refused = 0;
     for (let nth = 1; ; nth += 1) {
       const world = new World({ faults: { shortWrites: 0.5 } });
@@ -123,7 +123,7 @@ for (const kind of ['write', 'create'] as const) {
   });
 }
 
-test('a disk with any number of bytes left: edits are refused whole, cut back, and come back with room', async () => {
+test('an edit that does not fit on the disk is refused and truncated, and edits resume with more space', async () => {
   for (let room = 0; room < 1800; room += 13) {
     const world = new World();
     const { manifest } = open(world, ROLLS);
@@ -139,7 +139,7 @@ test('a disk with any number of bytes left: edits are refused whole, cut back, a
   }
 });
 
-test('opening on a full disk is a DiskError, leaves nothing behind, and works again with room', async () => {
+test('opening on a full disk throws a DiskError, leaves no file, and succeeds once there is space', async () => {
   const world = new World();
   const { manifest } = open(world);
   await run(world, manifest);

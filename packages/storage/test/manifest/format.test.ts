@@ -56,7 +56,7 @@ function documented(): Uint8Array {
   return Uint8Array.from(bytes);
 }
 
-test('the documented manifest is what the code writes and reads', async () => {
+test('the example in the manifest format document matches what the code writes and reads', async () => {
   const world = new World({ seed: 'manifest.md' });
   const { manifest } = open(world);
   const edit = {

@@ -135,14 +135,14 @@ async function enumerate(
   return { points, rolls: whole.rolls, violations };
 }
 
-test('after every crash the last durable edit is there, or the one that was under way', async () => {
+test('after any crash, the manifest has the last durable edit or the one in progress', async () => {
   const { points, rolls, violations } = await enumerate([]);
   assert.deepEqual(violations, []);
   assert.ok(rolls >= 2, `${rolls} rolls`);
   assert.ok(points > 1500, `${points} points`);
 });
 
-test('the enumeration sees a rename whose directory is not synced, and a short write that is not continued', async () => {
+test('crash enumeration detects two planted bugs: an unsynced directory and an unfinished short write', async () => {
   for (const bug of ['directory-not-synced', 'short-write-not-continued'] as const) {
     const { violations } = await enumerate([bug]);
     assert.ok(violations.length > 0, bug);

@@ -9,7 +9,7 @@ import { readManifest } from '../../src/manifest/read-manifest.ts';
 import { World } from '../support/world.ts';
 import { appendAll, EDITS, open, table } from './bench.ts';
 
-test('a fresh directory gets a secret, which stays', () => {
+test('a new directory gets random hash keys, which persist across restarts', () => {
   const world = new World();
   const { contents, number, recovered } = open(world).manifest;
   assert.deepEqual([number, recovered.numbers, contents.logFloor, contents.nextTable], [1, [], 0, 1]);
@@ -21,7 +21,7 @@ test('a fresh directory gets a secret, which stays', () => {
   assert.notEqual(other.hashKey0, contents.hashKey0);
 });
 
-test('contents change when an edit is durable, not before, and every start makes a fresh manifest', async () => {
+test('the contents change only once an edit is durable, and every start writes a new manifest', async () => {
   const world = new World();
   const { manifest } = open(world);
   for (const edit of EDITS) {
@@ -37,7 +37,7 @@ test('contents change when an edit is durable, not before, and every start makes
   }
 });
 
-test('appends that are made at once go one after another, in order', async () => {
+test('concurrent appends complete in order', async () => {
   const world = new World({ faults: { laterMs: [1, 9], shortWrites: 0.5 } });
   const { manifest } = open(world);
   const ended: number[] = [];
@@ -48,7 +48,7 @@ test('appends that are made at once go one after another, in order', async () =>
   assert.deepEqual(open(world).manifest.contents, manifest.contents);
 });
 
-test('an edit that does not fit is a bug, changes nothing, and those behind it go on', async () => {
+test('an inconsistent edit throws an InvariantError, changes nothing and does not block later edits', async () => {
   const world = new World();
   const { manifest } = open(world);
   const { bytes } = manifest;
@@ -60,7 +60,7 @@ test('an edit that does not fit is a bug, changes nothing, and those behind it g
   assert.deepEqual(open(world).manifest.contents, manifest.contents);
 });
 
-test('a manifest that has grown is rolled into a new one; the older goes', async () => {
+test('a manifest over its size limit rolls over to a new file, and the old file is deleted', async () => {
   const world = new World();
   const { manifest } = open(world, { rollAboveBytes: 500 });
   const numbers = new Set<number>();
@@ -76,7 +76,7 @@ test('a manifest that has grown is rolled into a new one; the older goes', async
   assert.deepEqual(open(world).manifest.contents, manifest.contents);
 });
 
-test('a manifest is not rolled below four times its snapshot', async () => {
+test('a manifest does not roll over until it is four times the size of its snapshot', async () => {
   const world = new World();
   const { manifest } = open(world, { rollAboveBytes: 0 });
   await appendAll(world, manifest, [{ put: Array.from({ length: 20 }, (_, at) => table(at + 1)) }]);
@@ -92,7 +92,7 @@ test('a manifest is not rolled below four times its snapshot', async () => {
   }
 });
 
-test('of several manifests the highest counts; what a crash left under a temporary name is in nobody’s way', async () => {
+test('the highest-numbered manifest is used, and a temporary file left by a crash is ignored', async () => {
   const world = new World();
   const old = open(world).manifest;
   await appendAll(world, old, EDITS.slice(0, 2));
@@ -106,7 +106,7 @@ test('of several manifests the highest counts; what a crash left under a tempora
   assert.deepEqual(world.names(), [manifestName(8)]);
 });
 
-test('an older manifest that cannot be removed does no harm, and goes later', async () => {
+test('an old manifest that cannot be deleted is harmless, and is deleted on the next start', async () => {
   const world = new World();
   await appendAll(world, open(world).manifest, EDITS);
   world.disk.faults.failNth('remove');
@@ -116,7 +116,7 @@ test('an older manifest that cannot be removed does no harm, and goes later', as
   assert.deepEqual(manifestNumbers(world.names()), [3]);
 });
 
-test('a copy for a checkpoint stands in its own directory, durable, and opens there', async () => {
+test('a manifest snapshot written to a checkpoint directory is durable and readable there', async () => {
   const world = new World();
   const { manifest } = open(world);
   await appendAll(world, manifest, EDITS);
@@ -132,7 +132,7 @@ test('a copy for a checkpoint stands in its own directory, durable, and opens th
   assert.equal(entries[0]?.hashKeys?.hashKey0, manifest.contents.hashKey0);
 });
 
-test('a manifest can be read without being changed: its edits, where they stand, how it ends', async () => {
+test('readManifest reports the edits, their offsets and how the file ends', async () => {
   const world = new World();
   const { manifest } = open(world);
   await appendAll(world, manifest, EDITS);
@@ -166,7 +166,7 @@ test('a manifest can be read without being changed: its edits, where they stand,
   );
 });
 
-test('close waits for nobody: with an append under way it is a bug', async () => {
+test('closing during an append, or appending after close, throws an InvariantError', async () => {
   const world = new World();
   const { manifest } = open(world);
   const done = manifest.append(EDITS[0] as VersionEdit);

@@ -10,7 +10,7 @@ import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
 
 const padded = (length: number): number => Math.ceil(length / ENTRY_ALIGNMENT) * ENTRY_ALIGNMENT;
 
-test('ranges of any length are aligned, lie inside their chunk, do not overlap, and none has ref 0', () => {
+test('allocations of any length are aligned, lie inside their chunk, never overlap and never get ref 0', () => {
   const random = new SimRandom(1);
   const arena = new Arena(new ChunkPool());
   const marks: { readonly ref: number; readonly length: number; readonly mark: number }[] = [];
@@ -41,7 +41,7 @@ test('ranges of any length are aligned, lie inside their chunk, do not overlap, 
   }
 });
 
-test('a walk over the chunks, each as far as it is filled, meets every range and nothing else', () => {
+test('scanning the filled part of each chunk visits exactly the allocations', () => {
   const random = new SimRandom(2);
   const arena = new Arena(new ChunkPool());
   const lengths: number[] = [];
@@ -63,7 +63,7 @@ test('a walk over the chunks, each as far as it is filled, meets every range and
   assert.deepEqual(ordered(met), ordered(lengths));
 });
 
-test('released chunks are used again, as many as the pool keeps; those of odd sizes are let go', () => {
+test('released chunks are reused up to the pool limit, and oversized chunks are discarded', () => {
   const pool = new ChunkPool(3 * CHUNK_BYTES);
   const seen = new Set<Uint8Array>();
   for (let round = 0; round < 50; round += 1) {

@@ -8,7 +8,7 @@ import { keyOf, put, recordOf, recordUnder, valueUnder, World } from '../support
 
 const MIB = 1024 * 1024;
 
-test('200,000 overwrites of records that fit where the old ones stood need no more memory than the first', () => {
+test('200,000 overwrites with records of the same size allocate no more memory', () => {
   const table = new Memtable(1, 2, new ChunkPool());
   const keys = Array.from({ length: 100 }, (_, n) => keyOf(`key ${n}`));
   const records = keys.map((_, n) => encodeRecord(recordOf(1, new Uint8Array(n * 7))));
@@ -27,7 +27,7 @@ test('200,000 overwrites of records that fit where the old ones stood need no mo
   assert.equal(table.count, keys.length);
 });
 
-test('batches of several MiB, again and again over one key, hold a bounded number of bytes', async () => {
+test('repeated batches of several MiB for one key keep memtable memory bounded', async () => {
   const world = new World();
   const engine = await world.open({ memtableBytes: 8 * MIB, tableBytes: 8 * MIB });
   const { memtables } = engine.parts;
@@ -41,7 +41,7 @@ test('batches of several MiB, again and again over one key, hold a bounded numbe
   assert.equal(recordUnder(engine, keyOf('a'))?.siblings[0]?.value.length, 256 * 1024);
 });
 
-test('a stream of writes that never pauses, with syncs on the pool, is flushed and compacted all the same', async () => {
+test('continuous writes with thread-pool syncs still trigger flushes and compactions', async () => {
   const world = new World({ cruelty: 1, faults: { laterMs: [2, 3] } });
   const memtableBytes = MIB;
   const engine = await world.open({ segmentBytes: 256 * 1024, memtableBytes, tableBytes: MIB, codec: 0 });
@@ -63,7 +63,7 @@ test('a stream of writes that never pauses, with syncs on the pool, is flushed a
   assert.ok((world.probe.counts.get('compacted-into-the-bottom') ?? 0) > 0);
 });
 
-test('a flush and a recovery give back what was there, without a look at the log', async () => {
+test('after a flush, recovery restores all values without replaying the log', async () => {
   const world = new World();
   const engine = await world.open();
   for (let n = 0; n < 3000; n += 1)

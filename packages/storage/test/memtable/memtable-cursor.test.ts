@@ -40,7 +40,7 @@ function namesOf(cursor: MemtableCursor, paused: () => void = () => assert.fail(
   return names;
 }
 
-test('a seek into an empty bucket does not sort the parts of a large one', () => {
+test('a seek into an empty bucket does not sort the keys of a large bucket', () => {
   const memtable = new Memtable(1, 2, new ChunkPool());
   const parts = Array.from({ length: 3000 }, (_, n) => write(memtable, 0, `key ${n}`));
   write(memtable, 9, 'foo');
@@ -50,7 +50,7 @@ test('a seek into an empty bucket does not sort the parts of a large one', () =>
   assert.ok(parts.every(({ sorted }) => sorted.length === 0));
 });
 
-test('a seek after new keys compares only those, and none after an overwrite', () => {
+test('a seek sorts only the keys added since the last one, and none after an overwrite', () => {
   const { memtable, names, part } = tagged(10_000);
   assert.deepEqual(namesOf(new MemtableCursor(memtable)), names);
   const before = part.comparisons;
@@ -64,7 +64,7 @@ test('a seek after new keys compares only those, and none after an overwrite', (
 });
 
 for (const earlier of [[], ['earlier']]) {
-  test(`a large part is sorted in slices while it keeps growing, after ${earlier.length} keys of other parts`, () => {
+  test(`a cursor sorts a large, growing key range in bounded steps, after ${earlier.length} earlier keys`, () => {
     const { memtable, names, part } = tagged(12_000);
     for (const name of earlier) write(memtable, 0, name);
     let [pauses, before] = [0, 0];
@@ -78,7 +78,7 @@ for (const earlier of [[], ['earlier']]) {
   });
 }
 
-test('a key that is undone during a sort and written again appears once', () => {
+test('a key that is rolled back during a sort and written again appears once', () => {
   const { memtable, names } = tagged(6000);
   write(memtable, 1, '{tag}z', 2);
   assert.equal(new MemtableCursor(memtable, -1, true).seek(FIRST, 0, 0), NEEDS_DISK);

@@ -17,7 +17,7 @@ function write(set: MemtableSet, key: string, byte: number): void {
   memtable.publish(ref, keyOf(key), found, byte);
 }
 
-test('what is written after a freeze goes to a fresh memtable; the frozen one keeps what it had', () => {
+test('writes after a freeze go to a new memtable, and the frozen one does not change', () => {
   const set = new MemtableSet(1, 2, new ChunkPool());
   write(set, 'a', 1);
   const first = set.freeze(AT);
@@ -33,7 +33,7 @@ test('what is written after a freeze goes to a fresh memtable; the frozen one ke
   assert.throws(() => set.flushed(second, 1), { name: 'InvariantError' }, 'oldest first');
 });
 
-test('memory is given back when the table lives and the last reader is gone, whichever comes last', () => {
+test('a flushed memtable is freed once it is neither cached nor pinned by a reader, in either order', () => {
   for (const letGoFirst of [true, false]) {
     const pool = new ChunkPool(CHUNK_BYTES);
     const set = new MemtableSet(1, 2, pool);

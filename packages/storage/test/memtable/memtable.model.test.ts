@@ -234,7 +234,7 @@ function expect(cursor: MemtableCursor, code: CursorCode, held: Held | undefined
   assert.equal(compare(recordBytes.subarray(recordStart, recordEnd), held.record), 0, 'another record');
 }
 
-test('random writing, undoing and snapshots agree with maps and sorted arrays', () => {
+test('random writes, rollbacks and snapshots match a model of maps and sorted arrays', () => {
   let [inPlace, undone] = [0, 0];
   for (let seed = 1; seed <= 8; seed += 1) {
     const run = new Run(seed);
@@ -265,7 +265,7 @@ function shown(table: Memtable, ref: number): string {
   return String.fromCharCode(...table.bytesOf(ref).slice(at, at + table.recordBytes(ref)));
 }
 
-test('a key is written over in place, several times in a batch; the undo brings back what stood before the batch', () => {
+test('undoing a batch restores a record that it overwrote in place several times', () => {
   const table = new Memtable(1, 2, new ChunkPool());
   const first = write(table, 1, RECORDS[0] as Uint8Array);
   const { usedBytes } = table;
@@ -280,7 +280,7 @@ test('a key is written over in place, several times in a batch; the undo brings 
   assert.deepEqual([table.find(keyOf('k')), shown(table, first), table.count], [first, 'aaaaaaaa', 1]);
 });
 
-test('what a snapshot sees is not written over; what came after it is', () => {
+test('an entry is overwritten in place only if no snapshot can see it', () => {
   const table = new Memtable(1, 2, new ChunkPool());
   const first = write(table, 1, RECORDS[0] as Uint8Array);
   table.protect(1);
@@ -298,7 +298,7 @@ test('what a snapshot sees is not written over; what came after it is', () => {
   assert.equal(write(table, 5, RECORDS[0] as Uint8Array), third);
 });
 
-test('a key that is undone is gone when nothing was there, and its bucket shows nothing', () => {
+test('undoing the first write of a key removes it from lookups and cursors', () => {
   const table = new Memtable(1, 2, new ChunkPool());
   write(table, 1, RECORDS[0] as Uint8Array);
   table.undoBatch(1);
@@ -313,7 +313,7 @@ function overwrite(table: Memtable, key: Uint8Array, record: Uint8Array, batch: 
   return table.overwrite(aimed, wordsOf(entry), entry.length, batch);
 }
 
-test('overwrite takes neither another key with the same hash, nor a write that changes the number of values', () => {
+test('overwrite declines a different key with the same hash, and a write that changes the key count', () => {
   const table = new Memtable(11, 22, new ChunkPool());
   const key = keyOf('{tag}abcd');
   const ref = table.stage(key, 0, 2, 1, false);

@@ -45,7 +45,7 @@ function check(table: RefTable, model: ReadonlyMap<number, number>): void {
   );
 }
 
-test('whatever is inserted, replaced and removed, every walk finds what is there and nothing else', () => {
+test('after random inserts, replacements and removals, probing finds exactly the stored refs', () => {
   fc.assert(
     fc.property(steps, (script) => {
       const table = new RefTable();
@@ -77,7 +77,7 @@ test('whatever is inserted, replaced and removed, every walk finds what is there
   );
 });
 
-test('a run of equal hashes that wraps round the end is emptied in any order', () => {
+test('colliding entries that wrap around the end of the array can be removed in any order', () => {
   for (let first = 0; first < 8; first += 1) {
     const table = new RefTable();
     const model = new Map<number, number>();
@@ -94,7 +94,7 @@ test('a run of equal hashes that wraps round the end is emptied in any order', (
   }
 });
 
-test('growing keeps refs up to the largest u32', () => {
+test('growing the table preserves refs up to the largest u32', () => {
   const table = new RefTable();
   const model = new Map<number, number>();
   for (let n = 0; n < 1000; n += 1) {
@@ -105,7 +105,7 @@ test('growing keeps refs up to the largest u32', () => {
   check(table, model);
 });
 
-test('a table takes the array of a released one, without its pairs, and passes it on only if it filled it', () => {
+test('a table reuses the cleared array of a released one, and returns it to the pool only if well filled', () => {
   const spares: Uint32Array[] = [];
   const seen = [2000, 2100, 100].map((count) => {
     const table = new RefTable(spares);

@@ -35,10 +35,10 @@ function seen(entries: readonly ArrayEntry[], range: KeyRange, holes: readonly K
 
 for (const [name, delaysFrom] of [
   ['in memory', () => NEVER],
-  ['with blocks on the disk', delaysOf],
-  ['with blocks that are never kept', () => ALWAYS],
+  ['when some calls need a disk read', delaysOf],
+  ['when every call needs a disk read', () => ALWAYS],
 ] as const) {
-  test(`a bounded cursor shows its range without the holes, ${name}`, () => {
+  test(`a bounded cursor returns its key range minus the excluded ranges, ${name}`, () => {
     fc.assert(
       fc.property(anyEntries, anyRange, anyRanges, anyDelays, anyProgram, (entries, range, holes, numbers, program) => {
         const inner = new FlakyCursor(entries, delaysFrom(numbers));
@@ -49,7 +49,7 @@ for (const [name, delaysFrom] of [
   });
 }
 
-test('a hole is jumped over, not stepped through', () => {
+test('a bounded cursor seeks past an excluded range instead of stepping through it', () => {
   const entries = Array.from({ length: 1000 }, (_, n) => ({
     key: Uint8Array.of(n >>> 8, n),
     record: new Uint8Array(40),

@@ -31,7 +31,7 @@ function read(engine: Engine, n: number): RecordView {
   return view;
 }
 
-test('a block that is read once evicts nothing, and one that is read again soon is cached', async () => {
+test('a full cache admits a block only on its second read', async () => {
   const engine = await withFullCache();
   const { blocks, cache } = engine.parts;
   assert.equal(cache.evictions, 0);

@@ -5,7 +5,7 @@ import { KeyBuffer } from '../../src/read/key-buffer.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
 import { ALWAYS, entryAt, FlakyCursor, settled } from './flaky-cursor.ts';
 
-test('a key of any length is kept', () => {
+test('a key buffer holds a copy of a key of any length', () => {
   const kept = new KeyBuffer();
   for (const length of [0, 1, 63, 64, 65, 200, 64 * 1024, 3]) {
     const key = new Uint8Array(length + 2).fill(length);
@@ -18,7 +18,7 @@ test('a key of any length is kept', () => {
   assert.deepEqual(kept.bytes.subarray(0, kept.end), Uint8Array.of(2, 3));
 });
 
-test('a walk over the longest keys finds each', () => {
+test('a merge cursor seeks correctly among keys of 64 KiB', () => {
   const entries = [1, 2, 3].map((last) => {
     const key = new Uint8Array(64 * 1024).fill(7);
     key[key.length - 1] = last;

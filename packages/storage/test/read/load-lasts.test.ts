@@ -20,7 +20,7 @@ function inTables({ bucket, position, bytes }: EngineKey): Uint8Array {
   return whole;
 }
 
-test('a key that a compaction is about to forget is loaded when that is over, and not before', async () => {
+test('loading a key that a compaction is dropping waits until the drop ends', async () => {
   const world = new World();
   const options = { blockBytes: 256, memoryBytes: 128 * 1024 };
   const first = await world.open(options);

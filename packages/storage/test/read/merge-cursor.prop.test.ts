@@ -21,13 +21,13 @@ function agree(numRuns: number, delaysFrom: (numbers: number[]) => Delays): void
   );
 }
 
-test('a merge cursor shows the newest entry of each key, whatever is asked', () => agree(1500, () => NEVER));
+test('a merge cursor returns the newest entry of each key for any sequence of seeks and steps', () => agree(1500, () => NEVER));
 
-test('no answer "needs disk", wherever it falls, loses or repeats an entry', () => agree(2500, delaysOf));
+test('NEEDS_DISK at any point neither loses nor repeats an entry', () => agree(2500, delaysOf));
 
-test('a call gets further each time even if no block is kept', () => agree(800, () => ALWAYS));
+test('a merge cursor makes progress even if every source call needs a disk read', () => agree(800, () => ALWAYS));
 
-test('one source behind the others is not asked until the walk gets there', () => {
+test('a source with higher keys is not advanced until the merge reaches them', () => {
   const entry = (at: number) => ({ key: KEYS[at] as Uint8Array, record: new Uint8Array(40) });
   const near = new FlakyCursor([0, 1, 2, 3, 4, 5].map(entry), NEVER);
   const far = new FlakyCursor([12].map(entry), NEVER);
@@ -37,7 +37,7 @@ test('one source behind the others is not asked until the walk gets there', () =
   assert.equal(far.calls, 1);
 });
 
-test('a step in the middle of a seek is refused, a seek is not', () => {
+test('during an interrupted seek, next throws but a new seek is allowed', () => {
   const entries = KEYS.map((key) => ({ key, record: new Uint8Array(40) }));
   const cursor = new MergeCursor([new FlakyCursor(entries, ALWAYS)]);
   const [first, second] = KEYS as [Uint8Array, Uint8Array];

@@ -34,10 +34,10 @@ function runOf(entries: readonly ArrayEntry[], delays: Delays): { tables: RunTab
 }
 
 for (const [name, delaysFrom] of [
-  ['some blocks on the disk', delaysOf],
-  ['no block ever kept', () => ALWAYS],
+  ['when some calls need a disk read', delaysOf],
+  ['when every call needs a disk read', () => ALWAYS],
 ] as const) {
-  test(`a range of a merge of runs of tables with holes, ${name}`, () => {
+  test(`a bounded merge of sorted runs with dropped ranges matches the model, ${name}`, () => {
     const anySources = fc.array(anyEntries, { maxLength: 4 });
     fc.assert(
       fc.property(anySources, anyDelays, anyProgram, (sources, numbers, program) => {

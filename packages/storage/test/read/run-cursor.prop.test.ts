@@ -36,10 +36,10 @@ function tablesOf(entries: readonly ArrayEntry[], shape: Shape, delays: Delays):
 
 for (const [name, delaysFrom] of [
   ['in memory', () => NEVER],
-  ['with blocks on the disk', delaysOf],
-  ['with blocks that are never kept', () => ALWAYS],
+  ['when some calls need a disk read', delaysOf],
+  ['when every call needs a disk read', () => ALWAYS],
 ] as const) {
-  test(`a run shows its tables as one, ${name}`, () => {
+  test(`a run cursor returns the entries of its tables as one sequence, ${name}`, () => {
     fc.assert(
       fc.property(anyEntries, anyShape, anyDelays, anyProgram, (entries, shape, numbers, program) => {
         const expected = entries.filter((_, at) => !shape.hidden.includes(at));
@@ -50,7 +50,7 @@ for (const [name, delaysFrom] of [
   });
 }
 
-test('tables are opened when the walk gets there, once each', () => {
+test('a run cursor opens each table once, when it reaches that table', () => {
   let opened = 0;
   const tables = KEYS.map((key) => ({
     firstKey: key,
@@ -71,7 +71,7 @@ test('tables are opened when the walk gets there, once each', () => {
   assert.equal(opened, 2);
 });
 
-test('a cursor that was never sought is at its end', () => {
+test('a run cursor is at its end before its first seek', () => {
   const cursor = new RunCursor(tablesOf([], { lengths: [], hidden: [] }, NEVER));
   assert.deepEqual([cursor.next(), cursor.keyEnd], [AT_END, 0]);
 });

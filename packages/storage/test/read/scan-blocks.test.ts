@@ -54,7 +54,7 @@ function onWindows({ parts }: Engine, change: (window: Uint8Array) => void): voi
   }
 }
 
-test('a scan returns the same records with a few large reads', async () => {
+test('a scan with read-ahead returns the same records using a few large reads', async () => {
   const { world, engine } = await stored();
   const { records, windows } = await world.scheduler.settle(scan(engine, true));
   assert.equal(records.length, RUNS * KEYS_A_RUN);
@@ -62,7 +62,7 @@ test('a scan returns the same records with a few large reads', async () => {
   assert.ok(windows >= 2 * RUNS && windows <= 5 * RUNS, `${windows} windows`);
 });
 
-test('if a window cannot be read, its blocks are read one by one', async () => {
+test('if a read-ahead window cannot be read, its blocks are read one by one', async () => {
   const { world, engine } = await stored();
   onWindows(engine, () => {
     throw new DiskError('io', 'table', 'a bad sector');
@@ -71,7 +71,7 @@ test('if a window cannot be read, its blocks are read one by one', async () => {
   assert.deepEqual([records.length, windows], [RUNS * KEYS_A_RUN, 0]);
 });
 
-test('a damaged block in a window is reported', async () => {
+test('a damaged block in a read-ahead window is reported', async () => {
   const { world, engine } = await stored();
   const reported: DamageError[] = [];
   engine.parts.blocks.onDamage = (error) => reported.push(error);

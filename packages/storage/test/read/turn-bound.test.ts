@@ -79,7 +79,7 @@ function loadOne(engine: Engine, n: number): Promise<void> {
   return engine.load([keyOf(keyName(n))], new RecordView());
 }
 
-test('reads in the turn end after so many blocks, however fast they are, and go on in the next', async () => {
+test('inline reads stop at 128 blocks per event-loop turn, and continue in the next', async () => {
   const { world, engine } = await cold();
   const { blocks } = engine.parts;
   const stoppedAt = readAll(engine, 0);
@@ -92,14 +92,14 @@ test('reads in the turn end after so many blocks, however fast they are, and go 
   assert.equal(blocks.diskReads, 2 * TURN_BLOCKS);
 });
 
-test('reads in the turn end after so much time by the clock, however few they are', async () => {
+test('inline reads stop after 3 ms per event-loop turn', async () => {
   const { world, engine } = await cold();
   world.disk.faults.set({ nowMs: 0.15 });
   readAll(engine, 0);
   assert.equal(engine.parts.blocks.diskReads, Math.ceil(TURN_MS / 0.15));
 });
 
-test('what many ask for in one turn is read in the turns that follow, each within its bound, first come, first served', async () => {
+test('loads beyond the budget of one event-loop turn run in later turns, in FIFO order', async () => {
   const at = await cold();
   const { world, engine } = at;
   const turns = watchTurns(at);
@@ -118,7 +118,7 @@ test('what many ask for in one turn is read in the turns that follow, each withi
   assert.equal(world.probe.counts.get('read-on-the-pool'), undefined);
 });
 
-test('a reader that asks again at once stands behind those that wait', async () => {
+test('a reader that loads again immediately queues behind the waiting readers', async () => {
   const { world, engine } = await cold();
   const order: string[] = [];
   readAll(engine, 0);
@@ -141,7 +141,7 @@ test('a reader that asks again at once stands behind those that wait', async () 
   );
 });
 
-test('where a single read takes longer than a turn may, each turn reads one key, and then reads go to the pool', async () => {
+test('if one read exceeds the time budget, each turn reads one key until reads move to the thread pool', async () => {
   const at = await cold();
   const { world, engine } = at;
   world.disk.faults.set({ nowMs: 5, laterMs: [1, 1] });
@@ -160,7 +160,7 @@ test('where a single read takes longer than a turn may, each turn reads one key,
   for (let n = 0; n < 100; n += 1) assert.equal(valueUnder(engine, keyName(n)), valueOf(n));
 });
 
-test('so many reads are under way on the pool, and no more', async () => {
+test('at most 16 reads run concurrently on the thread pool', async () => {
   const LOAD_MS = 50;
   const { world, engine } = await cold({ cruelty: 1 });
   world.disk.faults.set({ laterMs: [LOAD_MS, LOAD_MS] });
@@ -180,7 +180,7 @@ test('so many reads are under way on the pool, and no more', async () => {
   assert.equal(blocks.diskReads - shared, 100);
 });
 
-test('a load of many keys takes many turns, and all it brought is there at its end, though the cache has no room', async () => {
+test('a load of many keys spans several turns, and pins their blocks even if the cache is too small', async () => {
   for (const cruelty of [0, 0.5]) {
     const at = await cold({ cruelty, seed: 3 }, 32 * 1024);
     const { world, engine } = at;
@@ -200,7 +200,7 @@ test('a load of many keys takes many turns, and all it brought is there at its e
   }
 });
 
-test('keys ahead are fetched with the key where reads go to the pool, side by side, and their damage is not the load’s', async () => {
+test('a thread-pool load prefetches upcoming keys in parallel, and does not fail if one is damaged', async () => {
   const LOAD_MS = 50;
   const { world, engine } = await cold({ cruelty: 1 });
   world.disk.faults.set({ laterMs: [LOAD_MS, LOAD_MS] });

@@ -22,7 +22,7 @@ async function writeUntilFull(world: World, engine: Engine, bytes = 300): Promis
 }
 
 for (const cruelty of [0, 1]) {
-  test(`a failed directory sync while a segment is rolled stops the log, cruelty ${cruelty}`, async () => {
+  test(`a failed directory sync in a segment rollover stops the log (${cruelty === 0 ? 'inline' : 'thread pool'})`, async () => {
     const events = new Events();
     const world = new World({ cruelty });
     const engine = await world.open({ segmentBytes: 1000 }, events);
@@ -50,7 +50,7 @@ for (const cruelty of [0, 1]) {
   });
 }
 
-test('a disk that is full at the start opens by spending the reserve; it serves reads and deletes', async () => {
+test('startup on a full disk succeeds by deleting the reserve file, and serves reads and deletes', async () => {
   const world = new World();
   const options = { reserveBytes: RESERVE };
   const first = await world.open(options);
@@ -71,7 +71,7 @@ test('a disk that is full at the start opens by spending the reserve; it serves 
   assert.deepEqual([valueUnder(again, 'key 3'), valueUnder(again, 'key 4')], [undefined, '4']);
 });
 
-test('a full disk does not flap: it has room again only when two reserves fit', async () => {
+test('the disk-full state ends only when the free space is twice the reserve', async () => {
   const world = new World();
   const engine = await world.open({ reserveBytes: RESERVE });
   world.disk.capacityBytes = world.disk.usedBytes() + 1000;
@@ -89,7 +89,7 @@ test('a full disk does not flap: it has room again only when two reserves fit', 
   assert.equal(world.probe.counts.get('disk-full'), 1);
 });
 
-test('a crash during a salvage, with any loss, loses nothing that is sound', async () => {
+test('a crash during a salvage loses no intact data, in any loss mode', async () => {
   const world = new World();
   const engine = await world.open({ segmentBytes: 400 });
   for (let n = 0; n < 6; n += 1) {
@@ -117,7 +117,7 @@ test('a crash during a salvage, with any loss, loses nothing that is sound', asy
   assert.ok(crashes > 5, `${crashes} crashes`);
 });
 
-test('steady overwriting with syncs on the pool keeps memory and the log bounded', async () => {
+test('steady overwrites with thread-pool syncs keep memory and the log bounded', async () => {
   let durable = 0;
   const events: LogListener = { durable: (batch) => void (durable = batch), refused(): void {}, stopped(): void {} };
   const world = new World({ cruelty: 1 });

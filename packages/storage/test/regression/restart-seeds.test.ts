@@ -11,19 +11,19 @@ const STEPS = 120;
 const RESTLESS = { ...PLAIN_WEIGHTS, jump: 10, restart: 4 };
 
 for (const [seed, weights, name] of [
-  [79, RESTLESS, 'restless'],
-  [34, RESTLESS, 'restless'],
-  [149, RESTLESS, 'restless'],
-  [287, PLAIN_WEIGHTS, 'plain'],
+  [79, RESTLESS, 'frequent restarts'],
+  [34, RESTLESS, 'frequent restarts'],
+  [149, RESTLESS, 'frequent restarts'],
+  [287, PLAIN_WEIGHTS, 'default weights'],
 ] as const) {
-  test(`a start that dies while it names files never makes a later one refuse: ${name} seed ${seed}`, async () => {
+  test(`a crash between rename and directory sync does not block a later start (${name}, seed ${seed})`, async () => {
     const { violations, lives } = await new NodeRun({ seed, steps: STEPS, weights }).run();
     assert.deepEqual(violations, []);
     assert.ok(lives > 1);
   });
 }
 
-test('restless runs around them are sound too', async () => {
+test('simulations with frequent restarts and clock jumps violate no invariant (seeds 1 to 40)', async () => {
   for (let seed = 1; seed <= 40; seed += 1) {
     const { violations } = await new NodeRun({ seed, steps: STEPS, weights: RESTLESS }).run();
     assert.deepEqual(violations, [], `seed ${seed}`);

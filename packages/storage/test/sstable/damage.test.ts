@@ -123,7 +123,7 @@ function requirePrefix(lines: readonly string[], whole: readonly string[], what:
   return true;
 }
 
-test('a flip of any byte is noticed by whoever reads there, and nobody gets a wrong answer', () => {
+test('any flipped byte of a table is detected on reading, and never yields a wrong result', () => {
   for (const [seed, shape] of SHAPES.entries()) {
     const { world, entries, fileBytes } = bench(shape, seed);
     const records = entries.map(({ record }) => hex(record));
@@ -149,7 +149,7 @@ test('a flip of any byte is noticed by whoever reads there, and nobody gets a wr
   }
 });
 
-test('a table that was cut, or that goes on behind its end, is damaged', () => {
+test('a table that is truncated or has trailing bytes is reported as damaged', () => {
   const { world, fileBytes } = bench(SHAPES[2] as Shape, 2);
   const file = world.disk.open(PATH);
   file.writeNow(Uint8Array.of(0), 0, 1, fileBytes);
@@ -193,7 +193,7 @@ class CorruptSource implements BlockSource {
 /** `TORC_ROUNDS` multiplies the number of seeds. */
 const SEEDS = 50 * Number(process.env['TORC_ROUNDS'] ?? 1);
 
-test('malformed blocks with sound checksums are damage or nonsense, never a crash or a hang', () => {
+test('malformed blocks with valid checksums never cause a crash or a hang', () => {
   let damaged = 0;
   for (let seed = 0; seed < SEEDS; seed += 1) {
     const { world, entries } = bench(SHAPES[seed % SHAPES.length] as Shape, seed);
@@ -210,7 +210,7 @@ test('malformed blocks with sound checksums are damage or nonsense, never a cras
   assert.ok(damaged > 150);
 });
 
-test('a block of another table or of another place does not pass', () => {
+test('a block from another table or another offset fails its checksum', () => {
   const { world } = bench(SHAPES[2] as Shape, 2);
   const table = openTable(world.disk);
   const lookup = new TableLookup();
@@ -237,7 +237,7 @@ function fail(): never {
   throw new Error('asked');
 }
 
-test('a sound checksum over impossible numbers is damage, before anything is allocated', () => {
+test('a block trailer with a valid checksum but invalid fields is reported as damage', () => {
   const owner = { number: 7, path: PATH, seed: 5 };
   const sealed = (codec: number, type: number, rawBytes: number, unpack: Compressor = compressor): unknown => {
     const bytes = new Uint8Array(20 + BLOCK_TRAILER_BYTES);
@@ -262,7 +262,7 @@ test('a sound checksum over impossible numbers is damage, before anything is all
   assert.throws(() => checkBlock(reserved, 0, reserved.length, owner, handle, compressor), DamageError);
 });
 
-test('keys outside of the table are absent without a look at the disk', () => {
+test('a key outside the key range of a table is absent without a disk read', () => {
   const { world, entries } = bench(SHAPES[1] as Shape, 1);
   const table = openTable(world.disk);
   const lookup = new TableLookup();
@@ -275,7 +275,7 @@ test('keys outside of the table are absent without a look at the disk', () => {
   assert.deepEqual([found?.filterVerdict, found?.found], ['maybe', true]);
 });
 
-test('a walk passes over blocks that lie in a hole, and never reads them', () => {
+test('a cursor skips blocks in a dropped key range without reading them', () => {
   for (const [seed, shape] of SHAPES.entries()) {
     const { world, entries } = bench(shape, seed + 100);
     const table = openTable(world.disk);

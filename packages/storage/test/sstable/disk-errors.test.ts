@@ -46,7 +46,7 @@ function write(world: World): 'written' | 'failed' {
   }
 }
 
-test('an error at the n-th call of any kind fails the table and leaves no file', () => {
+test('a disk error in any create, write or sync call fails the table writer and leaves no file', () => {
   for (const kind of ['create', 'write', 'sync'] as const satisfies readonly OperationKind[]) {
     let failures = 0;
     for (let nth = 1; ; nth += 1) {
@@ -60,7 +60,7 @@ test('an error at the n-th call of any kind fails the table and leaves no file',
   }
 });
 
-test('a table that is finished is durable, and what is read back of it is whole in spite of short writes', () => {
+test('a finished table survives a power failure intact, despite short writes', () => {
   const world = new World({ faults: { shortWrites: 1 } });
   assert.equal(write(world), 'written');
   world.disk.syncDirectory('');
@@ -73,7 +73,7 @@ test('a table that is finished is durable, and what is read back of it is whole 
   }
 });
 
-test('errors of the disk while reading are errors of the disk, not damage, and leave no file open', async () => {
+test('an I/O error while reading a table throws a DiskError, not a DamageError', async () => {
   const world = new World();
   writeTable(world.disk, ENTRIES.slice(0, 10));
   for (const [kind, times] of [
@@ -96,7 +96,7 @@ test('errors of the disk while reading are errors of the disk, not damage, and l
   assert.ok((await world.scheduler.settle(readBlockLater(table.file, table, handle, compressor))).length > 0);
 });
 
-test('the writer writes in large pieces', () => {
+test('the table writer writes at least 256 KiB at a time, except at the end', () => {
   const world = new World();
   const lengths: number[] = [];
   const counting: Pick<Disk, 'create'> = {
@@ -119,7 +119,7 @@ test('the writer writes in large pieces', () => {
   );
 });
 
-test('the writer refuses keys that do not rise, entries out of bounds, and a table of nothing', () => {
+test('the table writer rejects unsorted keys, invalid entry sizes and an empty table', () => {
   const world = new World();
   const writer = new TableWriter({ disk: world.disk, compressor }, FILE, SETTINGS);
   assert.throws(() => writer.finish(), { name: 'InvariantError' });
@@ -138,7 +138,7 @@ test('the writer refuses keys that do not rise, entries out of bounds, and a tab
   assert.throws(() => senseless.finish(), { name: 'InvariantError' }, 'stamps that no reader would take');
 });
 
-test('the largest keys, and records beyond any buffer, come back', () => {
+test('keys of the maximum size and records larger than the write buffer can be read back', () => {
   const world = new World();
   const long = new Uint8Array(64 * 1024 + 6).fill(0x61);
   const longer = long.slice().fill(0x62, long.length - 1);
@@ -154,7 +154,7 @@ test('the largest keys, and records beyond any buffer, come back', () => {
   }
 });
 
-test('what the properties say of the records is so', () => {
+test('the table properties match the tombstones, stamps and expiry times of its records', () => {
   const world = new World();
   const meta = writeTable(world.disk, ENTRIES);
   const flags = ENTRIES.filter(({ record }) => ((record[1] as number) & 1) === 1).length;
@@ -169,7 +169,7 @@ test('what the properties say of the records is so', () => {
   assert.equal(meta.fileBytes, world.disk.inspect().find(({ path }) => path === PATH)?.sizeBytes);
 });
 
-test('names of tables', () => {
+test('table file names encode their number, and malformed names are ignored', () => {
   assert.equal(tableName(12), 'table-0000000012');
   const names = [tableName(12), tableName(3), `${tableName(4)}.tmp`, 'table-', 'table-00000000x1', 'table-0000000000'];
   assert.deepEqual(tableNumbers(names), [3, 12]);

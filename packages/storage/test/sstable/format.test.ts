@@ -42,7 +42,7 @@ function bytesOfExample(): Uint8Array {
   return Uint8Array.from(bytes);
 }
 
-test('the example in the document is what the writer writes', () => {
+test('the table writer produces exactly the example in the format document', () => {
   const world = new World();
   const meta = writeTable(world.disk, ENTRIES);
   const bytes = new Uint8Array(meta.fileBytes);
@@ -50,7 +50,7 @@ test('the example in the document is what the writer writes', () => {
   assert.equal(Buffer.from(bytesOfExample()).toString('hex'), Buffer.from(bytes).toString('hex'));
 });
 
-test('the example in the document reads back', () => {
+test('the example table in the format document can be read back', () => {
   const world = new World();
   const bytes = bytesOfExample();
   const file = world.disk.create(PATH);

@@ -1,4 +1,4 @@
-/** Tests the pool of large I/O buffers ("pieces"): table writers and readers return their buffer, and it is reused. */
+/** Tests the pool of large I/O buffers: table writers and readers return their buffer, and it is reused. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SILENT_PROBE } from '@torc/base/ports/probe';
@@ -38,7 +38,7 @@ function fileOf(world: World): Uint8Array {
   return bytes;
 }
 
-test('a writer gives its piece back, finished or abandoned, and what lay in it reaches no file', () => {
+test('a finished or abandoned writer returns its buffer, and stale buffer contents reach no file', () => {
   const fresh = new World();
   write(new PieceMemory(), fresh, 'finish');
   const pieces = new PieceMemory();
@@ -49,14 +49,14 @@ test('a writer gives its piece back, finished or abandoned, and what lay in it r
   assert.deepEqual(fileOf(world), fileOf(fresh));
 });
 
-test('a block larger than a piece is written without one, which is there again afterwards', () => {
+test('a writer returns its pooled buffer after writing a block that is larger than the buffer', () => {
   const pieces = new PieceMemory();
   const world = new World();
   write(pieces, world, 'finish', 3 * PIECE_BYTES);
   assert.ok(fileOf(world).length > PIECE_BYTES);
 });
 
-test('a reader takes a piece when it reads, gives it back, and may read again', () => {
+test('a reader takes a buffer on its first read, returns it on release, and can read again', () => {
   const pieces = new PieceMemory();
   const world = new World();
   write(pieces, world, 'finish');
@@ -76,7 +76,7 @@ test('a reader takes a piece when it reads, gives it back, and may read again', 
   table.close();
 });
 
-test('a piece comes back once and whole, and not all are kept', () => {
+test('the pool keeps at most 8 buffers, and rejects a duplicate or a buffer of the wrong size', () => {
   const pieces = new PieceMemory();
   const taken = Array.from({ length: 20 }, () => pieces.take());
   assert.equal(new Set(taken).size, 20);

@@ -21,7 +21,7 @@ import {
 const LIMITS = { entries: 30, dataBytes: 1 << 20 };
 const SMALL_BLOCKS = { ...SETTINGS, blockBytes: 500 };
 
-test('a cursor that was never sought, or ran off an end, is at the end until it is sought', () => {
+test('a table cursor is at its end before its first seek and after its last entry, until the next seek', () => {
   const world = new World();
   const entries = randomEntries(new SimRandom(1), 20);
   writeTable(world.disk, entries);
@@ -35,7 +35,7 @@ test('a cursor that was never sought, or ran off an end, is at the end until it 
   assert.equal(cursor.next(), AT_ENTRY);
 });
 
-test('a walk without any cache loads each block of data and each index once', () => {
+test('a scan without a cache loads each data block and index block once', () => {
   const world = new World();
   const entries = randomEntries(new SimRandom(2), 200);
   const meta = writeTable(world.disk, entries, SMALL_BLOCKS, LIMITS);
@@ -57,7 +57,7 @@ test('a walk without any cache loads each block of data and each index once', ()
   assert.equal(loads, meta.blocks + table.partitions);
 });
 
-test('a walk over what is in memory asks for an index a few times, not at every block', () => {
+test('a scan of cached blocks does not look up the index block again for every data block', () => {
   const world = new World();
   const meta = writeTable(world.disk, randomEntries(new SimRandom(2), 200), { ...SETTINGS, blockBytes: 300 });
   const table = openTable(world.disk);
@@ -74,7 +74,7 @@ test('a walk over what is in memory asks for an index a few times, not at every 
   assert.equal(peeks, meta.blocks + 2);
 });
 
-test('what the source had in memory may change after the turn: the walk goes on as it was', () => {
+test('a scan is unaffected when the block source overwrites blocks that it returned earlier', () => {
   const world = new World();
   const entries = randomEntries(new SimRandom(3), 200);
   writeTable(world.disk, entries, SMALL_BLOCKS, LIMITS);
@@ -100,7 +100,7 @@ test('what the source had in memory may change after the turn: the walk goes on 
   assert.equal(code, AT_END);
 });
 
-test('a lookup is not misled by an entry that shares less and ends like the key', () => {
+test('a lookup does not match a prefix-compressed entry that only has the same suffix as the key', () => {
   const { record } = randomEntries(new SimRandom(4), 1)[0] as Entry;
   const entries = sorted(['aba', 'ac', 'acc', 'b'].map((name) => ({ key: engineKey(`{t}${name}`), record })));
   const world = new World();

@@ -140,7 +140,7 @@ function checkMeta(meta: TableMeta, entries: readonly Entry[]): void {
   );
 }
 
-test('tables of random shapes answer like sorted arrays', () => {
+test('lookups, seeks and scans of random tables match a sorted array', () => {
   for (let seed = 0; seed < 120; seed += 1) {
     const random = new SimRandom(seed);
     const shape = randomShape(random);
@@ -167,7 +167,7 @@ test('tables of random shapes answer like sorted arrays', () => {
   }
 });
 
-test('a large table is cut into partitions of 4,096 entries, each with a filter and an index', () => {
+test('a large table is split into index partitions of 4,096 entries, each with its own filter', () => {
   const entries = randomEntries(new SimRandom(5), 60_000, 4);
   const world = new World();
   const meta = writeTable(world.disk, entries);
@@ -182,7 +182,7 @@ test('a large table is cut into partitions of 4,096 entries, each with a filter 
   assert.ok(source.blocks.size < meta.blocks);
 });
 
-test('a partition also ends when its data are large', () => {
+test('an index partition also ends when its data reaches the size limit', () => {
   const random = new SimRandom(6);
   const entries = randomEntries(random, 400, 100_000);
   const world = new World();
