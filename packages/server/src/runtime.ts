@@ -45,7 +45,7 @@ export class NodeRuntime {
   readonly listener: NodeListener;
   /** Resolves with the error after a fatal disk failure, or when another process has taken over from this node. */
   readonly failed: Promise<Error>;
-  /** Resolves when a client requests a shutdown. The server signals the request by calling `ask`. */
+  /** Resolves when a client sends SHUTDOWN. */
   readonly asked: Promise<void>;
   readonly ask: () => void;
   /** Notified when write batches commit or fail. Unset during recovery, when no client is waiting for a reply. */

@@ -1,5 +1,5 @@
 /**
- * Reads the live keys of a share from a snapshot, as batches of entries.
+ * Reads the live keys of a backup partition from a snapshot, as batches of entries.
  *
  * 1. Tombstones and expired values are omitted, and so are pages that no live head names.
  * 2. A head and its pages come from the same snapshot, so they form a valid collection.

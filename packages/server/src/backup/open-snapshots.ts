@@ -17,7 +17,7 @@ export const MAX_SNAPSHOTS = 32;
 
 const SPARE_BATCHES = 8;
 
-/** The error with which a node asks a backup or a restore to repeat its current share. */
+/** The error with which a node asks a backup or a restore to repeat its current partition. */
 export const TRY_AGAIN = 'TRYAGAIN';
 
 export class OpenSnapshots {

@@ -1,6 +1,6 @@
 /**
- * The units in which a backup is taken. A *share* is one partition of a ring, or all of a standalone node. No
- * transaction or script spans two shares, so one snapshot of each share never has half of one.
+ * The units in which a backup is taken. A *backup partition* (a *share* in JSON) is one partition of a ring, or all of
+ * a standalone node. No transaction or script spans two of them, so a snapshot of each never has half of one.
  */
 import type { TorcNode } from '@torc/node/node';
 import { POSITIONS } from './digest-list.ts';
@@ -12,7 +12,7 @@ export interface Share {
   readonly last: number;
 }
 
-/** `partition` is ignored on a standalone node. The share of an unused partition has no databases. */
+/** `partition` is ignored on a standalone node. For an unused partition, the result has no databases. */
 export function shareOf({ buckets, member }: TorcNode, partition: number): Share {
   if (member === undefined) return { databases: buckets.map(({ db }) => db), first: 0, last: POSITIONS - 1 };
   const { partitions } = member.leaders;
@@ -23,7 +23,7 @@ export function shareOf({ buckets, member }: TorcNode, partition: number): Share
   return { databases: databases.sort((a, b) => a - b), first, last: first + width - 1 };
 }
 
-/** Equal shares have equal names. */
+/** Equal backup partitions have equal names. */
 export function shareName({ databases, first, last }: Share): string {
   return `${databases.join()}:${first}-${last}`;
 }

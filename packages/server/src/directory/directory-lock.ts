@@ -4,8 +4,8 @@
  *
  * 1. No other process can start on the directory while the holder is alive, even if the holder is in another container
  *    or on another machine (`lock-watch.ts`).
- * 2. `LOCK` is replaced only under an inter-process mutex (`lock-guard.ts`). If several processes find the file missing
- *    or stale, exactly one acquires the lock.
+ * 2. `LOCK` is replaced only under an inter-process mutex (`takeover-mutex.ts`). If several processes find the file
+ *    missing or stale, exactly one acquires the lock.
  * 3. A holder that was paused for a long time may have been considered dead and lost the lock. If its last heartbeat is
  *    too old, the holder rereads `LOCK` before it changes a file or reports a write as durable (`require`).
  * 4. `release` removes `LOCK` only if the file still names this process.
@@ -41,10 +41,7 @@ const MAX_TRIES = 8;
 const SUPPORTED: readonly NodeJS.Platform[] = ['linux', 'darwin'];
 
 export class DirectoryLock {
-  /**
-   * The object that verifies that this process still holds the lock. The disk layer consults it before every change to
-   * a file.
-   */
+  /** Verifies that this process still holds the lock. The disk consults it before every change to a file. */
   readonly tenure: Tenure;
   readonly #path: string;
   readonly #timer: NodeJS.Timeout;
@@ -87,7 +84,7 @@ export class DirectoryLock {
 
   /**
    * Writes a heartbeat to the lock file. A failed write is retried a second later. While heartbeats keep failing,
-   * `tenure.require` verifies ownership by reading the lock file instead.
+   * the lock guard verifies ownership by reading the lock file instead.
    */
   async renew(): Promise<void> {
     if (this.#isRenewing) return;
@@ -100,8 +97,8 @@ export class DirectoryLock {
         this.tenure.renewed(began);
       } else this.tenure.confirm();
     } catch (error: unknown) {
-      // Ignore a lost lock and file system errors here. `tenure`, the object that verifies lock ownership, has already
-      // reported a lost lock. The commit log will detect a failing file system.
+      // Ignore a lost lock and file system errors here. The lock guard has already reported a lost lock, and the
+      // commit log will detect a failing file system.
       if (!(error instanceof DiskError) && codeOf(error) === '') throw error;
     } finally {
       this.#isRenewing = false;

@@ -1,16 +1,16 @@
 /**
- * The guard is a short-lived mutex between processes, held while changing a data directory's `LOCK` file. A process
- * holds the guard by creating the directory `LOCK.takeover`, which contains a file that names the process.
+ * A short-lived mutex between processes, held while changing a data directory's `LOCK` file. A process holds the mutex
+ * by creating the directory `LOCK.takeover`, which contains a file that names the process.
  *
- * 1. The guard directory is prepared under a temporary name and then renamed, so it appears atomically with its
- *    content. The rename fails if another process holds the guard. Hard links are not used, because shared folders and
+ * 1. The mutex directory is prepared under a temporary name and then renamed, so it appears atomically with its
+ *    content. The rename fails if another process holds the mutex. Hard links are not used, because shared folders and
  *    exFAT lack them.
- * 2. To remove the guard of a dead process, the guard directory is first renamed and then checked again. If it names a
+ * 2. To remove the mutex of a dead process, the mutex directory is first renamed and then checked again. If it names a
  *    different process by then, the rename is undone.
- * 3. Earlier releases used a regular file of the same name as the guard. Such a file also counts as a held guard, and
+ * 3. Earlier releases used a regular file of the same name as the mutex. Such a file also counts as a held mutex, and
  *    is removed when stale.
  *
- * Caveat: process A may be paused for longer than the heartbeat timeout while it holds the guard, and process B may
+ * Caveat: process A may be paused for longer than the heartbeat timeout while it holds the mutex, and process B may
  * acquire `LOCK` during the pause. When A resumes, it can overwrite B's `LOCK`. B detects this within a second and
  * stops.
  */
@@ -23,10 +23,7 @@ import { withSpareFiles } from '../process/spare-files.ts';
 const GUARD_NAME = `${LOCK_NAME}.takeover`;
 const OWNER_NAME = 'owner';
 
-/**
- * Runs `work` while holding the guard, an inter-process mutex for changing the `LOCK` file. Returns `false` without
- * running `work` if another process holds the guard.
- */
+/** Returns `false` without running `work` if another process holds the mutex. */
 export function guarded(directory: string, holder: Holder, work: () => void): boolean {
   const guard = join(directory, GUARD_NAME);
   if (!enter(directory, guard, holder)) return false;
@@ -39,14 +36,11 @@ export function guarded(directory: string, holder: Holder, work: () => void): bo
   return true;
 }
 
-/**
- * Reads the file that names the process holding the guard, the mutex for changing the lock file. Returns `undefined` if
- * no process holds the guard.
- */
+/** Returns the text of the owner file, or `undefined` if no process holds the mutex. */
 export function guardText(directory: string): string | undefined {
   const guard = join(directory, GUARD_NAME);
   const text = readText(join(guard, OWNER_NAME));
-  // In earlier releases the guard is a regular file instead of a directory, so fall back to reading that file.
+  // In earlier releases the mutex is a regular file instead of a directory, so fall back to reading that file.
   return text ?? readText(guard);
 }
 
@@ -79,10 +73,10 @@ function enter(directory: string, guard: string, holder: Holder): boolean {
     mkdirSync(own);
     writeFileSync(join(own, OWNER_NAME), holderText(holder));
     // On a network file system, a rename can succeed and still return an error. So after a failure, check whether the
-    // guard's owner file names this process.
+    // mutex's owner file names this process.
     return renamed(own, guard) || parseHolder(guardText(directory) ?? '')?.nonce === holder.nonce;
   } catch (error: unknown) {
-    // Another process holds the guard, and has removed this process's temporary directory while cleaning up.
+    // Another process holds the mutex, and has removed this process's temporary directory while cleaning up.
     if (codeOf(error) === 'ENOENT') return false;
     throw error;
   } finally {

@@ -1,4 +1,4 @@
-/** Lists, removes and checks the copies that checkpoints leave in the data directory. */
+/** Lists, removes and checks the checkpoints in the data directory. */
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DiskError } from '@torc/base/errors';

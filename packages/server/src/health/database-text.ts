@@ -32,8 +32,8 @@ export function outgrowingProblems(node: string, { ring }: Status): string[] {
 }
 
 /**
- * Reports each unsharded database that keeps the ring from using all of its nodes. That needs more nodes than copies,
- * because until then every node stores every key.
+ * Reports each unsharded database that keeps the ring from using all of its nodes. That needs more nodes than
+ * replicas, because until then every node stores every key.
  */
 export function limitingNotes({ ring, answers }: ClusterView): string[] {
   const copies = ring.classes.find(({ name }) => name === UNSHARDED_CLASS)?.copies ?? Infinity;

@@ -43,7 +43,8 @@ export class Exchange {
   }
 
   /**
-   * Reads the body. Authenticate first, so that strangers cannot make the node buffer it. Rejects with an `HttpError`.
+   * Reads the body. Authenticate first, so that unauthenticated clients cannot make the node buffer it. Rejects with an
+   * `HttpError`.
    */
   async body(): Promise<Buffer> {
     requirePlainBody(this.incoming.headers);

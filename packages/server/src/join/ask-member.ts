@@ -1,6 +1,6 @@
 /**
- * Sends one of the requests defined in `questions.ts` to another node's peer port. Older releases respond only on the
- * client (RESP) port. That port is therefore tried as well, unless this node requires peer authentication.
+ * Sends one of the requests defined in `peer-requests.ts` to another node's peer port. Older releases respond only on
+ * the client (RESP) port. That port is therefore tried as well, unless this node requires peer authentication.
  */
 import { FEATURES } from '@torc/base/ports/transport';
 import { askServer, AskError } from '../net/ask-server.ts';
@@ -21,7 +21,7 @@ export interface MemberQuery {
   readonly signal: AbortSignal;
 }
 
-/** Sends an address request (roll call) to a member, and returns the reply. Returns `undefined` if no node responds. */
+/** Sends an address request to a member, and returns the reply. Returns `undefined` if no node responds. */
 export async function callMember(
   dialer: PeerDialer,
   { address: { host, peerPort, respPort }, node, question, signal }: MemberQuery,

@@ -1,7 +1,7 @@
 /**
  * Creates or joins a ring for `torc start --bootstrap --expect`, `--join` and `--standby`. This runs before the node
- * itself is started. The protocol is in `founding.ts` and `joining.ts`; this file does the network and disk I/O. See
- * `docs/internals/protocols/join.md`.
+ * itself is started. The protocol is in `bootstrap-registry.ts` and `join-state-machine.ts`; this file does the network
+ * and disk I/O. See `docs/internals/protocols/join.md`.
  *
  * 1. If the data directory already has a member list or topology, no other node is contacted.
  * 2. The member list or topology is durable before it is returned, and therefore before it is used or sent to other
@@ -112,7 +112,7 @@ export async function formCluster(options: FormOptions, stopped: Promise<unknown
   }
 }
 
-/** Several founders share a mere member list only if all databases are sharded (`newRing`). */
+/** Several founders start from a member list without a topology only if all databases are sharded (`newRing`). */
 function peeringOf({ node, members }: KnownMembers, address: OwnAddress, how: How): Omit<Peering, 'mayFound'> {
   const foundsAlone = members.length === 1;
   return { node, members, address, foundsAlone, ...(foundsAlone && firstLayouts('expect' in how ? how : {}, 1)) };

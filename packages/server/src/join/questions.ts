@@ -30,7 +30,7 @@ export type Question =
    */
   | { readonly kind: 'roll-call'; readonly clusterId: string; readonly address?: MemberAddress };
 
-/** The reply to a roll call, the request with which members exchange addresses and clock readings. */
+/** The reply to a `roll-call` request, with which members exchange addresses and clock readings. */
 export interface Presence {
   readonly clusterId: string;
   readonly processId: number;
@@ -87,7 +87,7 @@ export function parsePresence(line: string): Presence | undefined {
 
 /**
  * Extracts a node's name, clock reading and known member addresses from its `TORC.STATUS` output. This is the fallback
- * for older releases, which do not answer the dedicated address request (roll call).
+ * for older releases, which do not answer the dedicated address request (`roll-call`).
  */
 export function presenceInStatus(text: string): (Presence & { readonly node: string }) | undefined {
   const status = fieldsOf(jsonOf(text));

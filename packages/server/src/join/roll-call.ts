@@ -142,8 +142,8 @@ export class RollCall {
   }
 
   /**
-   * Sends an address request (roll call) to `address`. Returns the reply if it comes from a member of this ring, and
-   * otherwise `undefined`. If `meant` is given, the member must have that name.
+   * Sends an address request to `address`. Returns the reply if it comes from a member of this ring, and
+   * otherwise `undefined`. If a name is given, the member must have it.
    */
   async callAt(address: MemberAddress, meant?: string): Promise<Presence | undefined> {
     const { node: own, dialer } = this.#parts;
@@ -167,7 +167,7 @@ export class RollCall {
     return presence;
   }
 
-  /** Replies to a roll call from the authenticated peer `from`. Returns `undefined` if the call is for another ring. */
+  /** Replies to an address request of the authenticated peer `from`. Returns `undefined` if it is for another ring. */
   answer(from: string, { clusterId, address }: Extract<Question, { kind: 'roll-call' }>): string | undefined {
     if (clusterId !== this.#topology.clusterId) return undefined;
     if (address !== undefined) this.#heard(from, address);

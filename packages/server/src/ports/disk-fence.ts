@@ -1,10 +1,10 @@
 /**
- * A disk wrapper that simulates a killed process. Calling `fall` cuts the node off from its files.
+ * A disk wrapper that simulates a killed process. Calling `fence` cuts the node off from its files.
  *
- * 1. Before `fall`, every call passes through unchanged.
- * 2. After `fall`, synchronous calls throw an error with code `io`. Asynchronous calls never settle, because their
+ * 1. Before `fence`, every call passes through unchanged.
+ * 2. After `fence`, synchronous calls throw an error with code `io`. Asynchronous calls never settle, because their
  *    caller is considered dead.
- * 3. `fall` resolves when pending calls have finished and every file is closed. Another node may then use the disk.
+ * 3. `fence` resolves when pending calls have finished and every file is closed. Another node may then use the disk.
  */
 import { DiskError } from '@torc/base/errors';
 import { WrappedDisk } from '@torc/base/ports/wrapped-disk';

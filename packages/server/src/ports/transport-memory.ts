@@ -46,7 +46,7 @@ export class MemoryNetwork implements Deliveries {
     this.#deliverHeld();
   }
 
-  /** Simulates a network partition between two nodes. Their traffic is held, without errors, until `mend` is called. */
+  /** Simulates a network partition between two nodes. Their traffic is held, without errors, until `heal` is called. */
   cut(one: string, other: string): void {
     this.#cuts.add(pairOf(one, other));
   }

@@ -40,8 +40,8 @@ export class TcpLink implements ByteLink {
   private constructor(clock: Clock, source: OpenSocket | Dial) {
     this.#clock = clock;
     this.#source = source;
-    // Keep a reference to an already open socket, so that it can be closed (`cut`) even if the link is never started
-    // (`begin`).
+    // Keep a reference to an already open socket, so that it can be closed (`destroy`) even if the link is never
+    // started (`begin`).
     if (typeof source !== 'function') this.#socket = source.socket;
   }
 

@@ -32,7 +32,7 @@ export const clusterGetkeysinslot: Subcommand = {
 const MAX_KEYS = 1_000_000;
 const MAX_BYTES: number = 64 * 1024 * 1024;
 
-/** Collects at most `most` keys of the slot in argument 2. */
+/** Collects a limited number of keys of the slot in argument 2. */
 async function keysOfSlot(
   call: Call,
   most: Int64 | undefined,

@@ -6,7 +6,7 @@
  * causes no redirects. The target of a redirect always received its replica of the slot before the redirecting node
  * dropped its own replica.
  *
- * Without `--redirect moved`, only a member that is being removed sends `MOVED` (`ring/departure.ts`).
+ * Without `--redirect moved`, only a member that is being removed sends `MOVED` (`drain-redirector.ts`).
  */
 import { positionOf, slotOf } from '@torc/base/position';
 import type { Command } from '@torc/commands/command';

@@ -153,7 +153,7 @@ export class RingLine {
     const { request } = earlier;
     if (request === undefined || call.ringHost?.leaders.mayFollow(request) !== true) return false;
     if (!earlier.isUnsharded && !includesAll(earlier.keys, keys)) return false;
-    // The arcs also differ if the database's layout has changed since the earlier command.
+    // The hash ranges also differ if the database's layout has changed since the earlier command.
     return isForwarded(call, command) && arcOfWhole(call, call.ringHost, command) === request.arc;
   }
 
