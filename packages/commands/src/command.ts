@@ -143,7 +143,7 @@ export interface Prepared {
   readonly finish?: (call: Call) => boolean;
 }
 
-/** What a command does in a long run. It must have copied whatever it needs from the abandoned call. */
+/** The work of a command in a long run. It must have copied whatever it needs from the abandoned call. */
 export interface LongWork {
   /** Present if the work runs scripts. The hold is then exclusive. */
   readonly scope?: HoldScope | undefined;
@@ -154,7 +154,7 @@ export interface LongWork {
   onApplied?(call: Call, db: number): void;
 }
 
-/** What a long run (`slicing/long-run.ts`) offers to its work. */
+/** The services that a long run (`slicing/long-run.ts`) provides to its work. */
 export interface LongRunContext {
   /** The context of the run's commands. It has its own session, which collects the reply and the messages. */
   readonly call: Call;
@@ -186,7 +186,7 @@ export interface ReplySink {
   settle(reply: ByteRange | Render, tookUs: number, caller: Caller): void;
 }
 
-/** What a command's own forwarding logic gets besides the call. */
+/** The context of a command's own forwarding logic. */
 export interface Forwarder {
   readonly command: Command;
   readonly sink: ReplySink;

@@ -22,7 +22,7 @@ const step = fc.record({
   length: fc.oneof(fc.integer({ min: 1, max: 9000 }), fc.constantFrom(1, 32, BLOCK_BYTES, BLOCK_BYTES, 1_100_000)),
 });
 
-test('an append changes no byte before it, and leaves only zeros in the rest of its block', (t) => {
+test('an append changes no earlier byte, and pads the rest of its block with zeros', (t) => {
   const root = mkdtempSync(join(tmpdir(), 'torc-append-'));
   const disk = new FsDisk(root);
   t.after(() => rmSync(root, { recursive: true }));

@@ -32,27 +32,27 @@ const settle = <T>(work: Promise<T>): Promise<T> => work;
 
 suite('random', RANDOM_CASES, async () => ({ random: new SystemRandom(), close }));
 suite('compressor', COMPRESSOR_CASES, async () => ({ compressor: new NativeCompressor(), close }));
-suite('compressor in plain code', COMPRESSOR_CASES, async () => ({
+suite('compressor in JavaScript', COMPRESSOR_CASES, async () => ({
   compressor: new NativeCompressor({ plain: true }),
   close,
 }));
 suite('clock', CLOCK_CASES, async () => clockBench());
 
 for (const threads of [1, 2]) {
-  suite(`executor of ${threads}`, EXECUTOR_CASES, async () => {
+  suite(`executor with ${threads} thread(s)`, EXECUTOR_CASES, async () => {
     const module = new URL('./fixtures/executor-conformance-jobs.ts', import.meta.url).href;
     const executor = new WorkerExecutor({ module, threads });
     return { executor, settle, close: () => executor.close() };
   });
 }
 
-suite('executor without a thread', EXECUTOR_CASES, async () => {
+suite('inline executor', EXECUTOR_CASES, async () => {
   const executor = new InlineExecutor(createJobs());
   return { executor, settle, close: () => executor.close() };
 });
 
-suite('disk in memory', DISK_CASES, async () => ({ disk: new MemoryDisk(), settle, close }));
-suite('disk behind a fence', DISK_CASES, async () => ({ disk: new FencedDisk(new MemoryDisk()), settle, close }));
+suite('in-memory disk', DISK_CASES, async () => ({ disk: new MemoryDisk(), settle, close }));
+suite('fenced disk', DISK_CASES, async () => ({ disk: new FencedDisk(new MemoryDisk()), settle, close }));
 
 suite('disk', DISK_CASES, async () => {
   const root = mkdtempSync(join(tmpdir(), 'torc-disk-'));

@@ -10,19 +10,19 @@ for (const [what, bytes] of [
   ['UTF-8', Buffer.from(TEXT)],
   ['UTF-8 with a byte-order mark, from Windows', Buffer.from(`\uFEFF${WINDOWS}`)],
   ['UTF-16, as PowerShell writes it', Buffer.from(`\uFEFF${WINDOWS}`, 'utf16le')],
-  ['UTF-16, the other way round', Buffer.from(`\uFEFF${TEXT}`, 'utf16le').swap16()],
-  ['UTF-16 without a mark', Buffer.from(TEXT, 'utf16le')],
-  ['UTF-16 without a mark, the other way round', Buffer.from(TEXT, 'utf16le').swap16()],
+  ['big-endian UTF-16', Buffer.from(`\uFEFF${TEXT}`, 'utf16le').swap16()],
+  ['UTF-16 without a byte-order mark', Buffer.from(TEXT, 'utf16le')],
+  ['big-endian UTF-16 without a byte-order mark', Buffer.from(TEXT, 'utf16le').swap16()],
   ['UTF-16 that ends in the middle of a character', Buffer.from([...Buffer.from(TEXT, 'utf16le'), 0x20])],
-  ['line ends of an old Mac', Buffer.from(TEXT.replaceAll('\n', '\r'))],
-  ['Ctrl-Z at the end', Buffer.from(`${TEXT}\u001A`)],
+  ['text with CR line endings', Buffer.from(TEXT.replaceAll('\n', '\r'))],
+  ['text that ends with Ctrl-Z', Buffer.from(`${TEXT}\u001A`)],
 ] as const) {
-  test(what, () => {
+  test(`a settings file is decoded from ${what}`, () => {
     assert.equal(decodedText(bytes), TEXT);
   });
 }
 
-test('an empty file, or one of a single letter, is what it is', () => {
+test('an empty file and a one-character file decode unchanged', () => {
   assert.equal(decodedText(Buffer.alloc(0)), '');
   assert.equal(decodedText(Buffer.from('#')), '#');
 });

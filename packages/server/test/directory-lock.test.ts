@@ -47,7 +47,7 @@ async function refusal(directory: string): Promise<DiskError> {
   throw new Error('the lock was given twice');
 }
 
-test('a second holder is refused, also in the same process, until the first releases', async (context) => {
+test('a second lock attempt is refused, even in the same process, until the holder releases the lock', async (context) => {
   const directory = directoryFor(context);
   const lock = await DirectoryLock.acquire(directory);
   const error = await refusal(directory);
@@ -60,7 +60,7 @@ test('a second holder is refused, also in the same process, until the first rele
   assert.deepEqual(readdirSync(directory), []);
 });
 
-test('a live holder in another process is named; after kill -9 its lock is taken over', async (context) => {
+test('the error names a live holder in another process, whose lock is taken over after kill -9', async (context) => {
   const directory = directoryFor(context);
   const { child, said } = await rival(directory);
   assert.equal(said, 'held');
@@ -72,7 +72,7 @@ test('a live holder in another process is named; after kill -9 its lock is taken
   assert.deepEqual(readdirSync(directory), []);
 });
 
-test('a clean end releases', async (context) => {
+test('a process that exits cleanly removes its lock', async (context) => {
   const directory = directoryFor(context);
   const { child } = await rival(directory);
   const exited = once(child, 'exit');
@@ -81,7 +81,7 @@ test('a clean end releases', async (context) => {
   assert.deepEqual(readdirSync(directory), []);
 });
 
-test('of six that find a stale lock at once, one gets it', async (context) => {
+test('exactly one of six processes takes over a stale lock that they find at once', async (context) => {
   const directory = directoryFor(context);
   await kill9((await rival(directory)).child);
   const rivals = await Promise.all(Array.from({ length: 6 }, () => rival(directory)));
@@ -90,7 +90,7 @@ test('of six that find a stale lock at once, one gets it', async (context) => {
   await Promise.all(rivals.filter((each) => each.said === 'held').map((each) => kill9(each.child)));
 });
 
-test('a pid that was given to another process is not its old holder', {
+test('a lock is stale if its pid now belongs to another process', {
   skip: process.platform !== 'linux' && 'it needs Linux',
 }, async (context) => {
   const directory = directoryFor(context);
@@ -105,7 +105,7 @@ test('a pid that was given to another process is not its old holder', {
   }
 });
 
-test('a lock from before a restart of the machine is stale', {
+test('a lock from before a reboot is stale', {
   skip: process.platform !== 'linux' && 'it needs Linux',
 }, async (context) => {
   const directory = directoryFor(context);
@@ -116,7 +116,7 @@ test('a lock from before a restart of the machine is stale', {
   }
 });
 
-test('a lock that power loss has emptied or torn, and a stale guard, stop nobody', async (context) => {
+test('an empty or torn lock file, or a stale takeover file, does not prevent locking', async (context) => {
   for (const content of ['', '\0\0\0\0', '{"pid":', 'null', '{"pid":-1}', '{"pid":999999999,"startTime":"1"}']) {
     const directory = directoryFor(context);
     writeFileSync(join(directory, 'LOCK'), content);
@@ -126,7 +126,7 @@ test('a lock that power loss has emptied or torn, and a stale guard, stop nobody
   }
 });
 
-test('a takeover under way is respected', async (context) => {
+test('locking is refused while a live process is taking the lock over', async (context) => {
   const directory = directoryFor(context);
   const other = directoryFor(context);
   await DirectoryLock.acquire(other);
@@ -135,7 +135,7 @@ test('a takeover under way is respected', async (context) => {
   assert.match((await refusal(directory)).message, /being taken over/);
 });
 
-test('releasing does not remove the lock of another', async (context) => {
+test('releasing does not remove a lock file that another holder has written', async (context) => {
   const directory = directoryFor(context);
   const lock = await DirectoryLock.acquire(directory);
   writeFileSync(join(directory, 'LOCK'), '{"pid":1,"startTime":"1","bootId":"x","nonce":"another"}');

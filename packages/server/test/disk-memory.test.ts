@@ -14,10 +14,10 @@ function isDiskError(code: DiskError['code']): (error: unknown) => boolean {
   return (error) => error instanceof DiskError && error.code === code;
 }
 
-describe('room', () => {
+describe('the capacity of the in-memory disk', () => {
   const bytes = new Uint8Array(4 * PAGE).fill(1);
 
-  it('a write is cut to what fits; beyond that it is full', () => {
+  it('a write is truncated to the free space, and the next one fails as disk full', () => {
     const disk = new MemoryDisk({ capacityBytes: 2 * PAGE });
     const file = disk.create('a');
     assert.equal(file.writeNow(bytes, 0, 4 * PAGE, 0), 2 * PAGE);
@@ -25,7 +25,7 @@ describe('room', () => {
     assert.equal(file.writeNow(bytes, 0, PAGE, 0), PAGE, 'what is there may be written over');
   });
 
-  it('is free again when the last name is gone and nobody holds the file', () => {
+  it('space is freed when a file has no links and is no longer open', () => {
     const disk = new MemoryDisk({ capacityBytes: 2 * PAGE });
     const file = disk.create('a');
     file.writeNow(bytes, 0, 2 * PAGE, 0);
@@ -41,7 +41,7 @@ describe('room', () => {
     assert.equal(other.writeNow(bytes, 0, 2 * PAGE, 0), 2 * PAGE);
   });
 
-  it('what a truncation took away is zeros when the file grows again', () => {
+  it('truncated bytes read as zeros when the file grows again', () => {
     const file = new MemoryDisk().create('a');
     file.writeNow(bytes, 0, 100, 0);
     file.truncate(50);
@@ -52,8 +52,8 @@ describe('room', () => {
   });
 });
 
-describe('a fence', () => {
-  it('lets nothing through once it has fallen, and what was written stays', async () => {
+describe('a fenced disk', () => {
+  it('rejects all access once the fence is closed, and keeps earlier writes', async () => {
     const below = new MemoryDisk();
     const disk = new FencedDisk(below);
     const file = disk.create('a');

@@ -8,7 +8,7 @@ import { ExecutorError } from '@torc/base/errors';
 import type { EngineJobSettings } from '../src/engine-jobs.ts';
 import { moduleBeside, WorkerExecutor } from '../src/ports/executor-worker.ts';
 
-test('the engine jobs load in a worker, with a disk of their own', async (context) => {
+test("a worker loads the engine's job module, and opens the given directory", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), 'torc-jobs-'));
   context.after(() => rmSync(directory, { recursive: true }));
   const settings: EngineJobSettings = { root: join(directory, 'data') };

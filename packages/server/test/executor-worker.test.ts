@@ -17,7 +17,7 @@ test('jobs run in another thread, with the settings that were given', async () =
   await executor.close();
 });
 
-test('a worker has a small young generation, and an old one as large as ever', async () => {
+test('a worker has a small young generation, and an old generation of at least 1 GiB', async () => {
   const executor = new WorkerExecutor({ module, threads: 1 });
   const limits = JSON.parse(Buffer.from(await executor.run('limits', NOTHING)).toString()) as Record<string, number>;
   assert.equal(limits['maxYoungGenerationSizeMb'], 6);
@@ -25,7 +25,7 @@ test('a worker has a small young generation, and an old one as large as ever', a
   await executor.close();
 });
 
-test('a warm executor has its threads already, and a job does not start another', async () => {
+test('a warmed-up executor starts no new thread for a job', async () => {
   const executor = new WorkerExecutor({ module, threads: 2 });
   executor.warm();
   executor.warm();
@@ -56,7 +56,7 @@ test('inputs are copied, so that no buffer is detached', async () => {
   await executor.close();
 });
 
-test('a worker that ends fails its jobs, and is replaced', async () => {
+test('a worker that exits fails its jobs, and is replaced', async () => {
   const executor = new WorkerExecutor({ module, threads: 1 });
   const works = [executor.run('exit', NOTHING), executor.run('sleep', Uint8Array.of(1))];
   for (const work of works) {
@@ -66,18 +66,18 @@ test('a worker that ends fails its jobs, and is replaced', async () => {
   await executor.close();
 });
 
-test('a module may be named by its package', async () => {
+test('a job module may be given as a package specifier', async () => {
   const executor = new WorkerExecutor({ module: '@torc/testkit/conformance/executor-jobs', settings: {}, threads: 1 });
   assert.deepEqual(await executor.run('reverse', Uint8Array.of(1, 2)), Uint8Array.of(2, 1));
   await executor.close();
 });
 
-test('a module beside another has its extension, in the sources and in what is built', () => {
+test('moduleBeside keeps the file extension, for sources and for built files', () => {
   assert.equal(moduleBeside('file:///a/src/executor-worker.ts', 'jobs'), 'file:///a/src/jobs.ts');
   assert.equal(moduleBeside('file:///a/dist/executor-worker.js', 'jobs'), 'file:///a/dist/jobs.js');
 });
 
-test('an error of a job is of the class that is known here, and knows no other thread', async () => {
+test("a job's error is rethrown with its own class, and without the worker's stack", async () => {
   const executor = new WorkerExecutor({ module: '@torc/testkit/conformance/executor-jobs', settings: {}, threads: 1 });
   for (const [kind, type] of [
     ['throwDiskError', DiskError],
@@ -102,7 +102,7 @@ test('a module that cannot be loaded fails each job with the reason', async () =
   await executor.close();
 });
 
-test('an idle executor does not keep its process alive, one with a job does', () => {
+test('an executor keeps its process alive only while it has a job', () => {
   const owner = fileURLToPath(new URL('./fixtures/executor-owner.ts', import.meta.url));
   for (const [mode, wanted] of [
     ['idle', ''],

@@ -37,7 +37,7 @@ for (const [name, write] of Object.entries(WRITERS)) {
   });
 }
 
-test('the file of users is private, also one that an earlier release left readable', { skip: torcOnly }, async () => {
+test('the users file gets a private mode, even if an earlier release left it readable', { skip: torcOnly }, async () => {
   using files = new SecretFiles();
   await using node = await TorcProcess.start('--requirepass-file', files.write('password', 'secret'));
   const path = join(node.folder, 'users');

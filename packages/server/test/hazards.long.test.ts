@@ -21,7 +21,7 @@ import { until, untilNumber } from '@torc/testkit/until';
 const MiB = 1024 * 1024;
 const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 
-describe('hazards', () => {
+describe('misbehaving clients', () => {
   let torc: TorcProcess;
   /** The well-behaved client, which stays connected throughout. */
   let bystander: RawClient;
@@ -63,7 +63,7 @@ describe('hazards', () => {
     served = true;
   });
 
-  test('a client that asks for GiBs and never reads costs bounded memory', { skip: torcOnly }, async () => {
+  test('a client that requests gigabytes and never reads uses bounded memory', { skip: torcOnly }, async () => {
     assert.equal(await bystander.command('SET', 'large', Buffer.alloc(MiB, 'v')), 'OK');
     const base = await residentBytes();
     const greedy = await openMany(4);
@@ -110,7 +110,7 @@ describe('hazards', () => {
     }
   });
 
-  test('overwriting the same keys for long costs bounded memory', { skip: torcOnly }, async () => {
+  test('repeatedly overwriting the same keys uses bounded memory', { skip: torcOnly }, async () => {
     const base = await residentBytes();
     const writer = await open();
     const value = Buffer.alloc(MiB / 4, 'o');
@@ -121,7 +121,7 @@ describe('hazards', () => {
     assert.ok(grown < 240 * MiB, `2 MiB live, 300 MiB written: resident memory grew by ${Math.round(grown / MiB)} MiB`);
   });
 
-  test('one command that writes a lot silences nobody for good', async () => {
+  test('other clients keep getting replies during a very large write', async () => {
     const names = Array.from({ length: 150_000 }, (_, n) => `many:${n}`);
     const writer = await open();
     const others = await openMany(20);
@@ -140,7 +140,7 @@ describe('hazards', () => {
     await Promise.all([work().finally(() => (done = true)), ...chatter]);
   });
 
-  test('lengths that are declared and never sent cost no memory', async () => {
+  test('declared lengths whose data never arrives allocate no memory', async () => {
     const base = await residentBytes();
     const heads = [
       '*3\r\n$3\r\nSET\r\n$8\r\ndeclared\r\n$1048576\r\nonly this',
@@ -163,8 +163,8 @@ describe('hazards', () => {
     ['a count of 2^31 - 1', '*2147483647\r\n'],
     ['a count of letters', '*abc\r\n'],
     ['no count', '*\r\n'],
-    ['a count with a tail', '*1a\r\n'],
-    ['a count that goes on for 70 kB', `*${'1'.repeat(70_000)}`],
+    ['a count with trailing text', '*1a\r\n'],
+    ['a count that is 70 kB long', `*${'1'.repeat(70_000)}`],
     ['a null argument', '*1\r\n$-1\r\n'],
     ['a negative length', '*2\r\n$3\r\nGET\r\n$-5\r\n'],
     ['a length beyond 64 bits', '*2\r\n$3\r\nGET\r\n$99999999999999999999\r\n'],
@@ -173,11 +173,11 @@ describe('hazards', () => {
     ['a length of letters', '*2\r\n$3\r\nGET\r\n$abc\r\n'],
     ['a number instead of an argument', '*1\r\n:5\r\n'],
     ['a status instead of an argument', '*1\r\n+PING\r\n'],
-    ['arrays in arrays', '*1\r\n'.repeat(1000)],
+    ['nested arrays', '*1\r\n'.repeat(1000)],
     ['quotes that are never closed', 'SET a "b\r\n'],
   ];
   for (const [name, bytes] of broken) {
-    test(`${name} is answered with an error and the end of the connection`, async () => {
+    test(`a frame with ${name} gets an error, and the connection is closed`, async () => {
       const before = encode(['SET', 'broken:before', name]);
       const behind = encode(['SET', 'broken:behind', name]);
       const { answer, ended } = await converse(torc.port, Buffer.concat([before, Buffer.from(bytes), behind]));
@@ -188,7 +188,7 @@ describe('hazards', () => {
     });
   }
 
-  test('an inline command that does not end is cut off', async () => {
+  test('an inline command without a line ending is rejected at the size limit', async () => {
     const { answer, ended } = await converse(torc.port, `SET inline ${'x'.repeat(70_000)}`);
     assert.match(answer, /^-ERR Protocol error: [^\r\n]+\r\n$/);
     assert.notEqual(ended, 'open');
@@ -211,7 +211,7 @@ describe('hazards', () => {
     assert.deepEqual(await bystander.command('GET', 'limit'), Buffer.from('old'));
   });
 
-  test('expiries beyond 2^31 ms and 2^53 are exact or refused, never wrong', async () => {
+  test('expiries beyond 2^31 ms and 2^53 are stored exactly or rejected', async () => {
     for (const option of ['EX', 'PX', 'EXAT', 'PXAT']) {
       for (const amount of [2 ** 31, 3_000_000_000, 2 ** 41, 2 ** 53 - 1, 2 ** 53 + 2, 2 ** 62, 2 ** 63, 2 ** 70]) {
         await bystander.command('DEL', 'long');
@@ -235,7 +235,7 @@ describe('hazards', () => {
     assert.deepEqual(await bystander.command('GET', 'month'), Buffer.from('v'));
   });
 
-  test('ten thousand mutated frames: whole replies or an end, and nobody else notices', async () => {
+  test('10,000 mutated frames get complete replies or a disconnect, and do not affect other clients', async () => {
     const random = new SimRandom(seed).fork('garbage');
     const frames = 10_000;
     let sent = 0;
@@ -253,7 +253,7 @@ describe('hazards', () => {
     await Promise.all(Array.from({ length: 24 }, () => talk()));
   });
 
-  test('a pipeline whose sender has closed its side is answered to the end', async () => {
+  test('a pipeline is answered completely after its sender has half-closed', async () => {
     const count = 500;
     const bytes = Buffer.concat(Array.from({ length: count }, (_, n) => encode(['SET', `half:${n}`, `v${n}`])));
     const { answer, ended } = await converse(torc.port, bytes, { halfClose: true });
@@ -262,13 +262,13 @@ describe('hazards', () => {
     assert.deepEqual(await bystander.command('GET', `half:${count - 1}`), Buffer.from(`v${count - 1}`));
   });
 
-  test('a half-closed connection is closed, with nothing or half a command on it', async () => {
+  test('a half-closed connection is closed, whether it is idle or has sent half a command', async () => {
     for (const bytes of ['', '*2\r\n$3\r\nGET\r\n$100\r\nhalf', 'PIN']) {
       assert.deepEqual(await converse(torc.port, bytes, { halfClose: true }), { answer: '', ended: 'closed' });
     }
   });
 
-  test('connections that are reset in the middle of a pipeline are forgotten', async () => {
+  test('connections that are reset in the middle of a pipeline are cleaned up', async () => {
     const commands = Buffer.concat(
       Array.from({ length: 2000 }, (_, n) => encode(['SET', `reset:${n % 50}`, 'r'.repeat(500)])),
     );
@@ -284,7 +284,7 @@ describe('hazards', () => {
     assert.equal(await bystander.command('SET', 'reset:after', 'v'), 'OK');
   });
 
-  test('thousands of connections come, are served, and go', async () => {
+  test('thousands of connections are opened, served and closed', async () => {
     for (let wave = 0; wave < 5; wave++) {
       const many = await openMany(500);
       const replies = await Promise.all(many.map((client) => client.command('PING')));

@@ -26,7 +26,7 @@ async function sight(
   return { ...sighting, looks };
 }
 
-test('one that can be looked up is not waited for', async () => {
+test('a holder whose process can be looked up is judged without polling', async () => {
   const text = holderText(HOLDER);
   assert.deepEqual(await sight(() => text, { state: 'dead' }), { text, alive: undefined, looks: 0 });
   assert.deepEqual(await sight(() => text, { state: 'alive' }), { text, alive: HOLDER, looks: 0 });
@@ -35,13 +35,13 @@ test('one that can be looked up is not waited for', async () => {
   }
 });
 
-test('a sign of life ends the wait, however late it comes', async () => {
+test('a holder counts as alive if its lock file changes, even at the last poll', async () => {
   const beats = (look: number): string => holderText({ ...HOLDER, beat: look < LOOKS_BEFORE_TAKING ? 7 : 8 });
   const { alive, looks } = await sight(beats);
   assert.deepEqual([alive?.beat, looks], [8, LOOKS_BEFORE_TAKING]);
 });
 
-test('silence ends it, too; one that lets go is not held alive', async () => {
+test('a holder counts as dead if its lock file stays unchanged or is removed', async () => {
   const text = holderText(HOLDER);
   assert.deepEqual(await sight(() => text), { text, alive: undefined, looks: LOOKS_BEFORE_TAKING });
   assert.equal((await sight(() => text, { mayHarm: false })).looks, LOOKS_BEFORE_READING);
@@ -52,6 +52,6 @@ test('silence ends it, too; one that lets go is not held alive', async () => {
   });
 });
 
-test('a lock keeps its length, whatever its counter', () => {
+test('the lock file has the same length for any value of its counter', () => {
   assert.equal(new Set([0, 9, 10, 1e9].map((beat) => holderText({ ...HOLDER, beat }).length)).size, 1);
 });

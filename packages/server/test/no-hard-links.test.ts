@@ -11,7 +11,7 @@ import { test } from 'node:test';
 import { TorcServer } from '../src/server.ts';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 
-test('where no hard link can be made a node starts, keeps what it is given, and starts again', async (context) => {
+test('on a file system without hard links, a node starts, stores data and restarts', async (context) => {
   const dataDirectory = fs.mkdtempSync(join(tmpdir(), 'torc-no-links-'));
   const refused = context.mock.method(fs, 'linkSync', (from: string) => {
     throw Object.assign(new Error(`EPERM: operation not permitted, link '${from}'`), { code: 'EPERM' });

@@ -27,7 +27,7 @@ function freeBytesWith(folder: string, stats: object): number {
   }
 }
 
-test('a data directory is refused on other systems, with the names of the supported ones', async (t) => {
+test('a data directory is refused on an unsupported OS, and the error lists the supported ones', async (t) => {
   const directory = join(folderFor(t), 'data');
   const actual = process.platform;
   for (const [platform, advice] of [
@@ -42,11 +42,11 @@ test('a data directory is refused on other systems, with the names of the suppor
   }
 });
 
-test('free space is counted in fragments, not in the size of a transfer', (t) => {
+test("free space is computed from the file system's fragment size, not its I/O block size", (t) => {
   assert.equal(freeBytesWith(folderFor(t), { blocks: 100, bavail: 10, bsize: 1 << 20, frsize: 512 }), 5120);
 });
 
-test('where Node does not report the size of a fragment, it comes from stat', {
+test('the fragment size comes from stat if Node does not report it', {
   skip: process.platform !== 'linux' && 'only Linux has two block sizes',
 }, (t) => {
   const folder = folderFor(t);

@@ -5,7 +5,7 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { readInPlace } from '../src/net/read-in-place.ts';
 
-test('two connections share the array, pause and go on, and tell of their end', async () => {
+test('two connections read into one shared buffer, and still pause, resume and close normally', async () => {
   const server = createServer({ allowHalfOpen: true, pauseOnConnect: true });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');

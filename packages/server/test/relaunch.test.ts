@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { COLLECTOR_FLAGS, wantsRelaunch } from '../src/process/relaunch.ts';
 
-test('the process keeps its id, its input and its environment, and says nothing of it', () => {
+test('a relaunch silently keeps the pid, the standard input and the environment', () => {
   const script = `
     const { relaunch } = await import('${import.meta.resolve('../src/process/relaunch.ts')}');
     relaunch();
@@ -18,7 +18,7 @@ test('the process keeps its id, its input and its environment, and says nothing 
   assert.deepEqual([stdout, stderr], [`${pid} ${COLLECTOR_FLAGS[0]} in kept\n`, '']);
 });
 
-test('a process stays as it is with a channel, a named descriptor, a profiler, or a flag that has decided', () => {
+test('there is no relaunch with an IPC channel, a /dev/fd argument, a profiler, or explicit GC flags', () => {
   const plain = { flags: [], words: ['start', undefined], hasChannel: false };
   assert.equal(wantsRelaunch(plain), true);
   assert.equal(wantsRelaunch({ ...plain, flags: ['--cpu-prof'] }), false);

@@ -24,7 +24,7 @@ function clockFor(context: TestContext): SystemClock {
   return clock;
 }
 
-test('later calls share four pool threads with others, end in any order, and all land', async (context) => {
+test('concurrent asynchronous writes all complete while the thread pool is busy', async (context) => {
   const root = rootFor(context);
   const file = new FsDisk(root).create('a');
   const others = Array.from(
@@ -48,7 +48,7 @@ test('later calls share four pool threads with others, end in any order, and all
   file.close();
 });
 
-test('a read notes no time: the note would wait for the file system\u2019s journal', {
+test("a read does not update the access time, which would wait for the file system's journal", {
   skip: process.platform !== 'linux' && 'it needs Linux',
 }, (context) => {
   const root = rootFor(context);
@@ -63,7 +63,7 @@ test('a read notes no time: the note would wait for the file system\u2019s journ
   assert.equal(statSync(path).atimeMs, 1_000_000);
 });
 
-test('close while later calls are under way waits for them: no call meets another file', async (context) => {
+test('close waits for pending asynchronous writes, so that none hits a reused descriptor', async (context) => {
   const root = rootFor(context);
   const disk = new FsDisk(root);
   for (let round = 0; round < 20; round++) {
@@ -78,7 +78,7 @@ test('close while later calls are under way waits for them: no call meets anothe
   }
 });
 
-test('a timer above 2^31 ms does not fire early, and node does not warn of it', async (context) => {
+test('a timer above 2^31 ms does not fire early, and causes no warning from Node', async (context) => {
   const clock = clockFor(context);
   const warnings: string[] = [];
   const onWarning = (warning: Error): void => void warnings.push(warning.name);
@@ -91,7 +91,7 @@ test('a timer above 2^31 ms does not fire early, and node does not warn of it', 
   assert.deepEqual(warnings, []);
 });
 
-test('a timer above 2^31 ms fires in the end', (context) => {
+test('a timer above 2^31 ms fires when it is due', (context) => {
   // Mock setTimeout, and advance performance.now together with the mocked timers.
   const real = performance.now.bind(performance);
   let passedMs = 0;
@@ -111,7 +111,7 @@ test('a timer above 2^31 ms fires in the end', (context) => {
   assert.equal(fired, 1);
 });
 
-test('a wall clock that goes backwards does not touch monotonic time or timers', async (context) => {
+test('setting the wall clock back affects neither monotonic time nor timers', async (context) => {
   const clock = clockFor(context);
   const before = clock.monotonicMs();
   const wall = clock.wallMs();
@@ -123,7 +123,7 @@ test('a wall clock that goes backwards does not touch monotonic time or timers',
   assert.ok(clock.monotonicMs() >= before + 10);
 });
 
-test('one synchronous step of 50 ms shows as lag without any timer of ours', async (context) => {
+test('a blocked event loop is reported as lag even if no timer is set', async (context) => {
   const clock = clockFor(context);
   await sleep(10);
   const end = performance.now() + 120;
@@ -133,7 +133,7 @@ test('one synchronous step of 50 ms shows as lag without any timer of ours', asy
   assert.ok(clock.lagMs() > 30, `lag ${clock.lagMs()}`);
 });
 
-test('a closed clock calls nobody back', async () => {
+test('a closed clock runs no callbacks', async () => {
   const clock = new SystemClock();
   let called = 0;
   clock.setTimer(1, () => called++);
@@ -145,13 +145,13 @@ test('a closed clock calls nobody back', async () => {
   assert.equal(called, 0);
 });
 
-test('the root directory is made with its parents', (context) => {
+test('the root directory is created with its parents', (context) => {
   const root = join(rootFor(context), 'deep', 'er');
   assert.deepEqual(new FsDisk(root).list(''), []);
   assert.ok(existsSync(root));
 });
 
-test('a file system that cannot sync directories is used all the same', {
+test('a file system that cannot sync directories is still usable', {
   skip: process.platform !== 'linux' && 'there is no /proc, which is such a one',
 }, async () => {
   const disk = new FsDisk('/proc');
@@ -159,7 +159,7 @@ test('a file system that cannot sync directories is used all the same', {
   await disk.syncDirectoryLater('');
 });
 
-test("errnos become the port's codes; what has none is a bug and passes", () => {
+test('system errors map to DiskError codes, and other exceptions are rethrown', () => {
   const named = (code: string): Error => Object.assign(new Error(code), { code, errno: -1, syscall: 'write' });
   for (const [code, wanted] of [
     ['ENOSPC', 'full'],
@@ -179,7 +179,7 @@ test("errnos become the port's codes; what has none is a bug and passes", () => 
   assert.throws(() => asDiskError(new TypeError('a bug'), 'a'), TypeError);
 });
 
-test('what only a hard link can meet is `io`, in words; all else is as anywhere', () => {
+test('errors specific to hard links map to `io` with an explanation, and others map as usual', () => {
   const named = (code: string): Error => Object.assign(new Error(code), { code, errno: -1, syscall: 'link' });
   for (const [code, words] of [
     ['EXDEV', /EXDEV.*different file systems/],
@@ -196,7 +196,7 @@ test('what only a hard link can meet is `io`, in words; all else is as anywhere'
   assert.throws(() => asLinkError(new TypeError('a bug'), 'a'), TypeError);
 });
 
-test('a link is one file of the file system with two names', (context) => {
+test('a link gives one inode two names, and a directory cannot be linked', (context) => {
   const root = rootFor(context);
   const disk = new FsDisk(root);
   disk.makeDirectory('d');

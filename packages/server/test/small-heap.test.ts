@@ -32,7 +32,7 @@ function spaceBytes(name: string): number {
   return getHeapSpaceStatistics().find(({ space_name: found }) => found === name)?.space_size ?? 0;
 }
 
-test('it does not grow, as it would by itself', () => {
+test('keepHeapSmall keeps both heap generations smaller than the defaults of V8 do', () => {
   const first = spaceBytes('new_space');
   assert.ok(first < 8 * MIB, `${first} bytes: it has grown before the test`);
   keepHeapSmall();

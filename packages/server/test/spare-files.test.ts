@@ -10,7 +10,7 @@ function outOf(code: 'EMFILE' | 'ENFILE'): Error {
 }
 
 for (const code of ['EMFILE', 'ENFILE'] as const) {
-  test(`${code}: as many attempts as files are kept back, and it is no failed disk`, () => {
+  test(`on ${code}, an open is retried once per reserved descriptor, and then reported as disk full`, () => {
     keepSpareFiles();
     let refusals = SPARE_FILES;
     const open = (): string => {
@@ -28,7 +28,7 @@ for (const code of ['EMFILE', 'ENFILE'] as const) {
   });
 }
 
-test('clients have what the node does not need, and less as tables become more', () => {
+test('clients get the descriptors that the node does not need, and fewer as tables and peers grow', () => {
   let tables = 0;
   const room = new FileRoom({ engineFiles: () => tables, peers: () => 0, limit: 1000 });
   const atFirst = room.clients();

@@ -34,7 +34,7 @@ function world(context: TestContext): World {
 }
 
 for (const clock of ['monotonicMs', 'wallMs'] as const) {
-  test(`after a pause that ${clock} shows, nothing is written or called durable in the directory of another`, async (context) => {
+  test(`after a pause on ${clock}, writes and syncs fail if another process has taken the lock`, async (context) => {
     const { tenure, disk, losses, pass, heldBy } = world(context);
     const file = disk.create('log');
     const byte = Uint8Array.of(1);
@@ -65,7 +65,7 @@ for (const clock of ['monotonicMs', 'wallMs'] as const) {
   });
 }
 
-test('a lock that is gone is lost; one that was given back is not missed', (context) => {
+test('a missing lock file counts as a lost lock, unless the lock was released', (context) => {
   const { directory, tenure, losses } = world(context);
   rmSync(join(directory, 'LOCK'));
   tenure.require();

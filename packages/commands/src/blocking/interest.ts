@@ -38,7 +38,7 @@ export function interestOf(call: Call, command: BlockingCommand): Interest {
       return blocking.isReady?.(call, awaited[index] as number) === true;
     } catch (error) {
       if (failureText(error) === undefined) throw error;
-      // The take reports the error.
+      // The next attempt reports the error.
       return true;
     }
   };

@@ -3,7 +3,7 @@
  * begins with a format version. Numbers are varints.
  *
  *     command      version u8 | kind u8, plus 0x80 for RESP3 | database | argument count | their lengths | their bytes
- *     take         like `command`: an attempt of a blocking command, before or after its client has waited
+ *     attempt      like `command`: one attempt of a blocking command, before or after its client has waited
  *     transaction  version u8 | kind u8 | count of watched keys | each: database, timestamp, 1 if it had a value,
  *                  length, bytes | count of commands | each: the fields of `command` from `database` onwards
  *     with scripts  version u8 (3, 5, 6) | kind u8 | the context of `script-context.ts` | the rest of one of the above
@@ -89,7 +89,7 @@ export function commandBody(args: CommandArgs, db: number, protocol: 2 | 3, pick
   return body;
 }
 
-/** Like `commandBody`, for an attempt of a blocking command. See `Call.isWoken` and `empty-take.ts`. */
+/** Like `commandBody`, for an attempt of a blocking command. See `Call.isWoken` and `empty-attempt.ts`. */
 export function takeBody(args: CommandArgs, db: number, protocol: 2 | 3, isWoken: boolean): Uint8Array {
   const body = commandBody(args, db, protocol);
   body[1] = kindByte(isWoken ? WOKEN_TAKE : FIRST_TAKE, protocol);

@@ -1,5 +1,5 @@
 /**
- * The result of a take (one attempt of a blocking command) that has found nothing. It is a RESP null, which the client
+ * The result of an attempt of a blocking command that has found nothing. It is a RESP null, which the client
  * never sees. If the command has resolved its arguments, they follow in the encoding of a forwarded command.
  */
 import { argsFrom, type CommandArgs } from '../args.ts';
@@ -19,7 +19,7 @@ export function isEmptyTake(reply: Uint8Array): boolean {
   return nullBytes(reply) > 0;
 }
 
-/** Call in the turn in which a take has written its reply, at the start of the reply buffer. */
+/** Call in the turn in which an attempt has written its reply, at the start of the reply buffer. */
 export function appendResolved(call: Call, { blocking }: Command): void {
   const { reply } = call;
   if (blocking?.resolve === undefined || call.isWoken || !isEmptyTake(reply.bytes)) return;
@@ -27,7 +27,7 @@ export function appendResolved(call: Call, { blocking }: Command): void {
   if (words !== undefined) reply.raw(commandBody(argsFrom(words), call.db, reply.protocol));
 }
 
-/** Returns the arguments that an empty take has resolved, if any. */
+/** Returns the arguments that an empty attempt has resolved, if any. */
 export function resolvedArgs(reply: Uint8Array): CommandArgs | undefined {
   const start = nullBytes(reply);
   return start === reply.length ? undefined : argsOf(reply.slice(start));

@@ -68,7 +68,7 @@ export function forward(
   else forwardWhole(call, ringHost, command, arc, sink, redirect);
 }
 
-/** Returns the arc to which a forwarded command will be sent as one request, or `undefined` if it will not be. */
+/** Returns the hash range to which a command will be forwarded as one request, or `undefined` if it will not be. */
 export function arcOfWhole(call: Call, { leaders }: RingAccess, command: Command): number | undefined {
   if (command.forward !== undefined && command.script === undefined) return undefined;
   const whole = leaders.arcAt(call.db, 0);

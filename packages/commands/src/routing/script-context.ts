@@ -19,7 +19,7 @@ export interface ScriptContext {
   readonly isGuess: boolean;
   /** Whether the command is an EVALSHA whose script the sender has. `programs` then does not repeat its SHA-1. */
   readonly isScriptImplied: boolean;
-  /** The caller's name and ACL rules (`scripting/callers.ts`). Empty if the caller may do everything. */
+  /** The caller's name and ACL rules (`scripting/caller-acl-codec.ts`). Empty if the caller may do everything. */
   readonly user: string;
   readonly programs: readonly NamedProgram[];
 }

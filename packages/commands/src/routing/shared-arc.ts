@@ -48,7 +48,7 @@ export function isForwarded(call: Call, command: Command): boolean {
 }
 
 /**
- * Finds the hash range (arc) of the one partition that contains all given keys. In a sharded database the keys must
+ * Finds the hash range of the one partition that contains all given keys. In a sharded database the keys must
  * also share a slot, because keys in different slots may be separated when partitions split.
  */
 export class SharedArc {

@@ -1,10 +1,10 @@
 /**
- * One call of a blocking command, on the node that its client is connected to (`docs/internals/blocking.md`). A "take"
- * runs the command once, without waiting. The call alternates between rounds of takes and waiting, until a take has
- * found something or the call is ended.
+ * One call of a blocking command, on the node that its client is connected to (`docs/internals/blocking.md`). An
+ * attempt runs the command once, without waiting. The call alternates between rounds of attempts and waiting, until an
+ * attempt has found something or the call is ended.
  *
- * 1. At most one take is under way, and none begins after `end`.
- * 2. The timeout and `end` wait for the outcome of that take. If it has found something, that is the reply.
+ * 1. At most one attempt is in progress, and none begins after `end`.
+ * 2. The timeout and `end` wait for the outcome of that attempt. If it has found something, that is the reply.
  * 3. The client gets exactly one reply.
  */
 import { asciiBytes } from '@torc/base/bytes';
@@ -37,7 +37,7 @@ const NULL_ARRAYS = { 2: asciiBytes('*-1\r\n'), 3: asciiBytes('_\r\n') };
 export interface BlockedClient {
   /** Receives the reply. This may happen during `start`, and between two commands of another client. */
   settle(taken: Taken): void;
-  /** Called when the first round of takes has found nothing. */
+  /** Called when the first round of attempts has found nothing. */
   waits?(): void;
   /** Returns the error that redirects the client to another node, if any. It is only called during `start`. */
   redirect?(): string | undefined;
@@ -45,11 +45,11 @@ export interface BlockedClient {
   pause?(): Promise<unknown> | undefined;
 }
 
-/** The keys of a call that one take covers: all of them, or one if they are in several slots. */
+/** The keys of a call that one attempt covers: all of them, or one if they are in several slots. */
 interface Part {
   args: CommandArgs;
   wait: Wait | undefined;
-  /** Whether a take is due, because the call is new or the part has been woken. */
+  /** Whether an attempt is due, because the call is new or the part has been woken. */
   isDue: boolean;
 }
 
@@ -57,9 +57,9 @@ export class BlockedCall {
   readonly command: BlockingCommand;
   /** The client's arguments. */
   readonly args: CommandArgs;
-  /** Whether the first round of takes has found nothing. */
+  /** Whether the first round of attempts has found nothing. */
   hasWaited = false;
-  /** The context of the takes. It has its own session, because they run while other commands use the client's. */
+  /** The context of the attempts. It has its own session, because other commands use the client's meanwhile. */
   readonly #call: Call;
   readonly #session: Session;
   readonly #client: BlockedClient;
@@ -69,10 +69,10 @@ export class BlockedCall {
   #parts: Part[];
   #joined: JoinedReply | undefined;
   #isTaking = false;
-  /** False once a pause has delayed a take beyond `start`. */
+  /** False once a pause has delayed an attempt beyond `start`. */
   #mayRedirect = true;
   #isSettled = false;
-  /** The final reply, unless the pending take finds something. */
+  /** The final reply, unless the pending attempt finds something. */
   #lastReply: Uint8Array | undefined;
   #timer: Timer | undefined;
 
@@ -176,7 +176,7 @@ export class BlockedCall {
       part.args = resolvedArgs(taken.reply) ?? part.args;
       if (this.hasWaited) this.#arm(part);
     } else if (isError(taken.reply) || this.#parts.length === 1 || this.command.blocking.readsAllKeys !== true) {
-      // Return the entries that earlier takes have read. The client's next call will get the error.
+      // Return the entries that earlier attempts have read. The client's next call will get the error.
       return this.#settle(this.#joined?.taken() ?? taken);
     } else (this.#joined ??= new JoinedReply()).add(taken);
     if (!this.#isSettled) this.#proceed();

@@ -1,4 +1,4 @@
-/** Joins the replies of takes on different keys. Each is an array or a map, with one item for its key. */
+/** Joins the replies of attempts on different keys. Each is an array or a map, with one item for its key. */
 import { asciiBytes } from '@torc/base/bytes';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { lineOf } from '../routing/reply-parts.ts';

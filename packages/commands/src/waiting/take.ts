@@ -20,7 +20,7 @@ export interface Taken {
   readonly tookUs: number;
 }
 
-/** Receives `undefined` if the take was given up before it had any effect. */
+/** Receives `undefined` if the attempt was abandoned before it had any effect. */
 export type OnTaken = (taken: Taken | undefined) => void;
 
 /** `call` has a session of its own. `onTaken` is called in the turn in which the command has run. */
@@ -39,7 +39,7 @@ export function takeHere(call: Call, command: Command, onTaken: OnTaken, prepare
   onTaken({ reply: reply.bytes.subarray(0, reply.end), waitBatch: call.waitBatch, tookUs });
 }
 
-/** Resumes a delayed take, or abandons it if its call has ended or the node has become a ring meanwhile. */
+/** Resumes a delayed attempt, or abandons it if its call has ended or the node has become a ring meanwhile. */
 function resumeHere(call: Call, command: Command, onTaken: OnTaken, prepared: Prepared): void {
   if (call.session.closing || call.ringHost !== undefined) onTaken(undefined);
   else takeHere(call, command, onTaken, prepared);
@@ -53,7 +53,7 @@ export interface RingTake {
 }
 
 /**
- * Routes a take, even if this node is the leader. The take then has a request id, so it runs once and keeps its reply
+ * Routes an attempt, even if this node is the leader. It then has a request id, so it runs once and keeps its reply
  * in a failover.
  */
 export function takeAtLeader(

@@ -9,7 +9,7 @@ import { ScanCursors } from '../../src/keys/scan-cursors.ts';
 const key = (n: number): Uint8Array => Buffer.from(`key ${n}`);
 const POSITION = 0xffff_fffe;
 
-test('a cursor that ends with a position needs no memory, and says where to go on', () => {
+test('a cursor at a ring position resumes there without stored state', () => {
   const cursors = new ScanCursors(1);
   for (const position of [1, 2 ** 31, 0xffff_ffff]) {
     const cursor = cursors.atPosition(position);
@@ -18,7 +18,7 @@ test('a cursor that ends with a position needs no memory, and says where to go o
   }
 });
 
-test('a cursor inside a position goes on behind its key, in its bucket only', () => {
+test('a cursor within a position resumes after its key, but only in the same database', () => {
   const cursors = new ScanCursors(1);
   const cursor = cursors.atPlace(3, { position: POSITION, key: key(1) });
   assert.ok(Number.isSafeInteger(cursor) && cursor > 0);
@@ -26,7 +26,7 @@ test('a cursor inside a position goes on behind its key, in its bucket only', ()
   assert.deepEqual(cursors.start(4, cursor), { position: POSITION });
 });
 
-test('one that is not known any more begins its position anew: after many others, after long keys, after a start', () => {
+test('a cursor that was evicted, or predates a restart, resumes at the first key of its position', () => {
   for (const [count, bytes] of [
     [20_000, 10],
     [200, 64 * 1024],
@@ -41,14 +41,14 @@ test('one that is not known any more begins its position anew: after many others
   }
 });
 
-test('an earlier start’s cursor is not taken for one of this start', () => {
+test('a cursor from before a restart is not mistaken for a new one', () => {
   const before = new ScanCursors(4).atPlace(0, { position: POSITION, key: key(0) });
   const now = new ScanCursors(5);
   for (let n = 0; n < 1000; n += 1) now.atPlace(0, { position: POSITION, key: key(n) });
   assert.deepEqual(now.start(0, before), { position: POSITION });
 });
 
-test('tokens go round without meeting themselves', () => {
+test('cursors stay valid when the token counter wraps around', () => {
   const cursors = new ScanCursors(15);
   for (let n = 0; n < 300_000; n += 1) {
     const cursor = cursors.atPlace(0, { position: POSITION, key: key(n) });
@@ -57,7 +57,7 @@ test('tokens go round without meeting themselves', () => {
   }
 });
 
-test('a cursor behind the last position is the end, whatever was made up', () => {
+test('a cursor past the last position ends the scan, and an unknown token restarts its position', () => {
   const cursors = new ScanCursors(1);
   for (const cursor of [2 ** 53, 2 ** 60, 2 ** 64]) assert.equal(cursors.start(0, cursor), undefined);
   assert.deepEqual(cursors.start(0, 12_345), { position: 0 });

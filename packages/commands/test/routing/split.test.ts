@@ -5,19 +5,19 @@ import { partlyDone } from '../../src/routing/split.ts';
 
 const refused = { code: 'UNAVAILABLE', text: 'no leader', key: Buffer.from('a') };
 
-test('an unknown outcome comes first, and each failed key is named', () => {
+test('the error of a partly failed write reports UNKNOWN before other codes, and names each failed key', () => {
   assert.equal(
     partlyDone(3, [refused, { code: 'UNKNOWN id=7', text: 'no answer', key: Buffer.from('b') }]),
     "UNKNOWN id=7 no answer; 1 of 3 keys succeeded; failed or unknown: 'a' (UNAVAILABLE), 'b' (UNKNOWN id=7)",
   );
 });
 
-test('many long keys make one short line', () => {
+test('the error stays one short line when many long keys fail', () => {
   const failed = Array.from({ length: 20 }, () => ({ ...refused, key: Buffer.from(`\r\n${'k'.repeat(1000)}`) }));
   assert.match(partlyDone(20, failed), /^UNAVAILABLE [^\r\n]{1,1000} and 12 more$/);
 });
 
-test('the reason of one key does not say that nothing was written', () => {
+test('the error omits "nothing was written" when other keys succeeded', () => {
   const full = { ...refused, code: 'DISKFULL', text: 'the disk is full: nothing was written; deletes work' };
   assert.equal(
     partlyDone(2, [full]),

@@ -17,7 +17,7 @@ function change(random: SimRandom): LibrariesDocument {
   return [{ name: random.pick(['x', 'y', 'z']), stamp: random.below(3), source, functions }];
 }
 
-test('merging is independent of order and repetition, and survives encoding', () => {
+test('merging library documents is independent of order and repetition, and survives encoding', () => {
   for (let seed = 0; seed < 200; seed += 1) {
     const random = new SimRandom(seed);
     const changes = Array.from({ length: 6 }, () => change(random));

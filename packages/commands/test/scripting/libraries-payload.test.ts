@@ -12,18 +12,18 @@ function sealed(...bytes: number[]): Uint8Array {
   return sealPayload(out);
 }
 
-test('a payload keeps every byte of its sources', () => {
+test('encoding and decoding a payload preserves every byte of its sources', () => {
   const sources = ['\0\xff', 'x'.repeat(256 * 1024)];
   assert.deepEqual([...decodePayload(encodePayload(sources))], sources);
 });
 
-test('a source that is cut off or has an unknown encoding is an error reply', () => {
+test('a source that is truncated or has an unknown encoding gives an error reply', () => {
   for (const rest of [[], [5, 0x61], [0xff]]) {
     assert.throws(() => [...decodePayload(sealed(OPCODE.library, ...rest))], /^CommandAborted: ERR .*malformed/);
   }
 });
 
-test('the limits on one library and on all libraries apply', () => {
+test('a payload is rejected if one library, or all together, exceed their size limit', () => {
   assert.throws(() => [...decodePayload(encodePayload(['x'.repeat(256 * 1024 + 1)]))], /at most 262144 bytes/);
   const many = Array.from({ length: 17 }, () => 'x'.repeat(256 * 1024));
   assert.throws(() => [...decodePayload(encodePayload(many))], /must not exceed 4194304 bytes/);

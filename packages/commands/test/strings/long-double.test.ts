@@ -15,7 +15,7 @@ function sum(a: string, b: string): string | undefined {
   return total === undefined ? undefined : longDoubleText(total);
 }
 
-test('sums have the digits of the 80-bit format', () => {
+test('sums have the same digits as x86 80-bit arithmetic', () => {
   for (const [a, b, wanted] of [
     ['3', '1.1', '4.1'],
     ['0.1', '0.2', '0.3'],
@@ -34,7 +34,7 @@ test('sums have the digits of the 80-bit format', () => {
   }
 });
 
-test('what is no number, and what is too large or too small for one', () => {
+test('malformed and out-of-range numbers are rejected, and infinity is recognized', () => {
   for (const text of ['', ' 1', '1 ', 'x', '1x', '--1', '1e', '.', '-', '0x', 'nan', '1e5000', '1e-5000', '1,5']) {
     assert.equal(number(text), undefined, JSON.stringify(text));
   }

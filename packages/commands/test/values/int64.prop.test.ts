@@ -15,7 +15,7 @@ const any64 = fc.oneof(
   fc.bigInt({ min: -(10n ** 16n), max: 10n ** 16n }),
 );
 
-test('what Redis writes is taken, to the last digit', () => {
+test('every 64-bit integer in canonical form is parsed exactly', () => {
   fc.assert(
     fc.property(any64, (value) => {
       const parsed = parse(value.toString());
@@ -25,7 +25,7 @@ test('what Redis writes is taken, to the last digit', () => {
   );
 });
 
-test('nothing else is', () => {
+test('non-canonical and out-of-range text is rejected', () => {
   const near = fc.stringMatching(/^[-+ 0-9a-fx.]{0,21}$/);
   fc.assert(
     fc.property(near, (text) => {
@@ -39,7 +39,7 @@ test('nothing else is', () => {
   }
 });
 
-test('sums are exact or refused', () => {
+test('addition is exact, and returns undefined on overflow', () => {
   fc.assert(
     fc.property(any64, any64, (a, b) => {
       const sum = addInt64(parse(a.toString()) as bigint, parse(b.toString()) as bigint);
@@ -50,7 +50,7 @@ test('sums are exact or refused', () => {
   );
 });
 
-test('amounts are brought to what a number holds', () => {
+test('clampToSafe clamps to the range of safe integers', () => {
   assert.equal(clampToSafe(INT64_MAX), Number.MAX_SAFE_INTEGER);
   assert.equal(clampToSafe(INT64_MIN), -Number.MAX_SAFE_INTEGER);
   assert.equal(clampToSafe(1_000_000_000_000_000n), 1e15);

@@ -20,7 +20,7 @@ const SILENT = 30;
  */
 const MAX_GROWN_BYTES = (256 + 128) * MIB;
 
-test('half-sent commands do not keep others from writing', { skip: torcOnly }, async () => {
+test('clients that stall in the middle of large commands do not block writes by others', { skip: torcOnly }, async () => {
   await using torc = await TorcProcess.start();
   using other = await RawClient.connect(torc.port);
   const resident = new Resident(torc.pid);

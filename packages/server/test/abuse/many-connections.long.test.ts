@@ -42,7 +42,7 @@ const manners: readonly ((socket: Socket, round: number) => void)[] = [
   },
 ];
 
-describe('very many connections', { skip: torcOnly }, () => {
+describe('a node with 10,000 connections', { skip: torcOnly }, () => {
   let torc: TorcProcess;
   let other: RawClient;
   const sockets = new Set<Socket>();
@@ -67,7 +67,7 @@ describe('very many connections', { skip: torcOnly }, () => {
     await torc.remove();
   });
 
-  test('idle ones cost little each, hostile ones a bounded amount, and others are served', async () => {
+  test('idle and misbehaving connections use bounded memory, and other clients are served', async () => {
     const resident = new Resident(torc.pid);
     const idle = MAX - HOSTILE - 10;
     for (let n = 0; n < idle; n += 100)
@@ -92,7 +92,7 @@ describe('very many connections', { skip: torcOnly }, () => {
     assert.equal(await other.command('EXISTS', 'half'), 0);
   });
 
-  test('beyond the most, a connection is told so and closed; when one goes, the next is served', async () => {
+  test('at the limit a new connection gets an error and is closed, until another disconnects', async () => {
     await untilNumber('visitors are forgotten', 30_000, clients, (count) => count === sockets.size + 1);
     while (sockets.size + 1 < MAX) await open();
     await untilNumber('the server is full', 30_000, clients, (count) => count === MAX);
@@ -110,7 +110,7 @@ describe('very many connections', { skip: torcOnly }, () => {
     assert.equal(await next.command('PING'), 'PONG');
   });
 
-  test('when all are gone nothing is left of them', async () => {
+  test('buffer memory is released when the clients disconnect', async () => {
     assert.ok(vanished > 0);
     for (const socket of sockets) socket.destroy();
     await untilNumber('connections are given back', 60_000, clients, (count) => count === 1);

@@ -15,14 +15,14 @@ const MIB = 1024 * 1024;
 /** The number of writes per batch. Batches are sent for as long as the node accepts them. */
 const WRITES = 500;
 
-test('a node that is alone', { skip: torcOnly }, async () => {
+test('on SIGTERM a standalone node answers running commands, rejects the rest, and keeps acknowledged writes', { skip: torcOnly }, async () => {
   await using torc = await TorcProcess.start();
   const replies = await stopAmongClients(torc);
   await torc.restart();
   await assertTold(torc.port, replies);
 });
 
-test('a member of a ring', { skip: torcOnly }, async () => {
+test('on SIGTERM a ring member answers running commands, rejects the rest, and keeps acknowledged writes', { skip: torcOnly }, async () => {
   await using ring = await TorcRing.start(3);
   const replies = await stopAmongClients(ring.node(1));
   await ring.node(1).restart();

@@ -17,7 +17,7 @@ const PROCESSES = 5;
 const CLIENTS = fileURLToPath(new URL('../fixtures/tls-clients.ts', import.meta.url));
 const LIMIT_MS = 60_000;
 
-test(`${CROWD} clients are served within a minute, and the ring answers meanwhile`, { skip: torcOnly }, async (t) => {
+test(`${CROWD} simultaneous TLS clients are served within a minute, and the ring keeps answering`, { skip: torcOnly }, async (t) => {
   using authority = await TestAuthority.make();
   const ports = await freePorts(3);
   const list = ports.map((port, at) => `n${at}=127.0.0.1:${port + 10_000}`).join();

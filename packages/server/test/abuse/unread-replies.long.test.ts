@@ -38,16 +38,16 @@ interface Asking {
 }
 
 const askings: readonly Asking[] = [
-  { how: 'value by value', commands: names.map((name) => ['GET', name]) },
+  { how: 'one at a time', commands: names.map((name) => ['GET', name]) },
   { how: 'in one command', commands: [['MGET', ...names]] },
   {
-    how: 'in commands as long as a reply may be',
+    how: 'in commands with maximum-size replies',
     commands: Array.from({ length: 8 }, (_, n) => ['MGET', ...names.slice(n * 25, n * 25 + 25)]),
   },
 ];
 
-for (const where of ['a node that is alone', 'a member of a ring'] as const) {
-  describe(`replies that nobody reads, of ${where}`, { skip: torcOnly }, () => {
+for (const where of ['a standalone node', 'a member of a ring'] as const) {
+  describe(`clients that do not read their replies, on ${where}`, { skip: torcOnly }, () => {
     let ring: TorcRing | undefined;
     let torc: TorcProcess;
     let other: RawClient;
@@ -67,7 +67,7 @@ for (const where of ['a node that is alone', 'a member of a ring'] as const) {
     });
 
     for (const { how, commands } of askings) {
-      test(`asked for ${how}`, async () => {
+      test(`memory stays bounded when the values are requested ${how}`, async () => {
         const resident = new Resident(torc.pid);
         const greedy = await Promise.all(Array.from({ length: GREEDY }, () => RawClient.connect(torc.port)));
         for (const { socket } of greedy) {
@@ -83,7 +83,7 @@ for (const where of ['a node that is alone', 'a member of a ring'] as const) {
       });
     }
 
-    test('a reply that would be too long is an error, and the connection goes on', async () => {
+    test('a reply over the size limit becomes an error, and the connection stays usable', async () => {
       using client = await RawClient.connect(torc.port);
       const reply = await inTime(client, 'MGET', ...names);
       assert.ok(reply instanceof ErrorReply);
@@ -94,7 +94,7 @@ for (const where of ['a node that is alone', 'a member of a ring'] as const) {
   });
 }
 
-test('who stands still is cut for the others, who get all of theirs; NO-EVICT goes last', {
+test('clients that do not read are evicted to make room for others, and NO-EVICT clients last', {
   skip: torcOnly,
 }, async () => {
   await using torc = await TorcProcess.start();

@@ -16,17 +16,17 @@ function savedBy(text: string): Buffer[] {
   return [Buffer.from(windows), Buffer.from(windows, 'utf16le'), Buffer.from(windows, 'utf16le').swap16()];
 }
 
-test('byte-order marks, UTF-16, CRLF, capitals, comments and empty lines change nothing', () => {
+test('byte-order marks, UTF-16, CRLF, upper case, comments and empty lines do not affect parsing', () => {
   const clean = linesOf(Buffer.from('user app on >pässword ~à:* +@read (+set ~b)\nuser default off\n'));
   const brought = '# the shop\n\n  USER app\tON  >pässword ~à:* +@READ ( +SET ~b )  \nuser default off';
   for (const bytes of savedBy(brought)) assert.deepEqual(linesOf(bytes), clean);
 });
 
-test('a pattern that is no UTF-8 keeps its bytes', () => {
+test('a pattern that is not valid UTF-8 keeps its bytes', () => {
   assert.match(linesOf(Buffer.from('user a ~\xff\xfe*\n', 'latin1')).join(), /~\xff\xfe\*/);
 });
 
-test('each wrong line is named, and no word of it that could be a password', () => {
+test('errors identify each invalid line without quoting anything that could be a password', () => {
   const text = 'user a on >correct horse\nhunter2\nuser b on\nuser b off\nuser c (+get\nuser d <hunter2\n';
   assert.throws(
     () => linesOf(Buffer.from(text)),
@@ -38,7 +38,7 @@ test('each wrong line is named, and no word of it that could be a password', () 
   );
 });
 
-test('a password file has one line, in any encoding', () => {
+test('a password file is read as one line, in any encoding', () => {
   using files = new SecretFiles();
   for (const bytes of savedBy('\nsé cret\n\n')) assert.equal(readPasswordFile(files.write('p', bytes)), 'sé cret');
   assert.throws(() => readPasswordFile(files.write('p', '\n')), /the file is empty/);

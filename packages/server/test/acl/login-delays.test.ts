@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LoginDelays } from '../../src/acl/login-delays.ts';
 
-test('the delay doubles up to a second, for one address, and is forgotten after a quiet minute', () => {
+test('the login delay of an address doubles up to a second, and resets after a minute without failures', () => {
   const delays = new LoginDelays();
   const taken = Array.from({ length: 9 }, (_, at) => delays.failed('a', at));
   assert.deepEqual(taken, [10, 20, 40, 80, 160, 320, 640, 1000, 1000]);
@@ -14,7 +14,7 @@ test('the delay doubles up to a second, for one address, and is forgotten after 
   assert.equal(delays.failed('a', 61_000), 10);
 });
 
-test('only so many addresses are remembered', () => {
+test('the oldest address is forgotten when the table of addresses is full', () => {
   const delays = new LoginDelays();
   for (let address = 0; address <= 4096; address += 1) delays.failed(String(address), 0);
   assert.deepEqual([delays.failed('1', 0), delays.failed('0', 0)], [20, 10]);

@@ -49,7 +49,7 @@ function needs(command: string, first?: string): Needs {
   };
 }
 
-test('the rules of any user, read again, give the same user', () => {
+test('formatting a user as rules and parsing them gives the same user', () => {
   const change = fc.array(fc.oneof(fc.constantFrom(...WORDS), oddWord), { maxLength: 3 });
   fc.assert(
     fc.property(fc.array(change, { maxLength: 20, size: 'max' }), (changes) => {
@@ -61,7 +61,7 @@ test('the rules of any user, read again, give the same user', () => {
   );
 });
 
-test('dropping overridden rules changes no verdict', () => {
+test('dropping overridden rules changes no permission', () => {
   const asked = [needs('get'), needs('set'), needs('config|get'), needs('config|set'), needs('select', '1')];
   fc.assert(
     fc.property(fc.array(fc.constantFrom(...COMMAND_RULES, '+select|1'), { maxLength: 12 }), (rules) => {
@@ -82,7 +82,7 @@ test('a user is unlimited only with all commands, keys, channels and databases',
     assert.ok(!isUnlimited(rules), rules);
 });
 
-test('rules about commands that Torc lacks are kept and named; a file may name unknown ones, too', () => {
+test('rules for unsupported commands are kept and reported, and a file may also name unknown commands', () => {
   const user = applyRules(
     NEW_USER,
     '+hset +@hash +pfdebug +get +select|1 -xgroup|create -script|debug -client|tracking +@read'.split(' '),

@@ -31,7 +31,7 @@ test('merging is commutative, associative and idempotent', () => {
   );
 });
 
-test('a change, a deletion too, wins over all that its node knew, whatever its clock says', () => {
+test('a change or deletion wins over every entry that its node knew, regardless of the clock', () => {
   fc.assert(
     fc.property(document, name, rules, fc.nat(5), (before, who, now, wallMs) => {
       const after = withChanges(before, new Map([[who, now]]), nextStamp(before, wallMs));
@@ -41,7 +41,7 @@ test('a change, a deletion too, wins over all that its node knew, whatever its c
   );
 });
 
-test('a text is read as it was written, and a changed one is another document or refused', () => {
+test('a document survives a round trip as text, and altered text parses exactly or is rejected', () => {
   fc.assert(
     fc.property(document, fc.nat(), fc.constantFrom('', ' ', '\n', '0', 'x'), (written, place, put) => {
       const text = documentText(written);

@@ -140,7 +140,7 @@ async function converges(world: World): Promise<boolean> {
   });
 }
 
-test('all nodes end with the same users, lose no change, and then fall silent', async () => {
+test('after the faults end, all nodes have the same users, no change is lost, and messages stop', async () => {
   for (let seed = 1; seed <= 40; seed += 1) {
     const world = new World(seed);
     assert.ok(await converges(world), `seed ${seed}`);
@@ -150,12 +150,12 @@ test('all nodes end with the same users, lose no change, and then fall silent', 
   }
 });
 
-test('the check fails for an exchange that never retries', async () => {
+test('the convergence check detects an exchange that never retries', async () => {
   const verdicts = await Promise.all([1, 2, 3, 4, 5].map((seed) => converges(new World(seed, true))));
   assert.ok(verdicts.includes(false));
 });
 
-test('a change is answered when every connected node has it', async () => {
+test('a change is acknowledged once every connected node has it', async () => {
   const world = new World(1);
   world.troublePercent = 0;
   for (const actor of [1, 2, 3]) world.link(0, actor, true);
@@ -166,7 +166,7 @@ test('a change is answered when every connected node has it', async () => {
   );
 });
 
-test('a node that starts has caught up when it has heard each peer that is up', async () => {
+test('a starting node has caught up once it has heard from every live peer', async () => {
   const world = new World(1);
   world.troublePercent = 0;
   await world.scheduler.settle(world.node(1).users.setUser('u', ['on']));

@@ -36,7 +36,7 @@ const accepts = (users: Users, name: string, password: string): boolean =>
 const namesOf = (users: Users): string => users.accounts.map(({ name }) => name).join(' ');
 const tell = (from: Users, to: Users): Promise<void> => to.merge(from.bytes);
 
-test('without settings and changes there is no file', async () => {
+test('no users file is written if there are no settings and no changes', async () => {
   const directory = new Directory();
   const users = await directory.start();
   assert.deepEqual([directory.disk.list(''), users.needsPassword], [[], false]);
@@ -58,7 +58,7 @@ test('a node with requirepass never starts without a password', async () => {
   assert.deepEqual([again.needsPassword, accepts(again, 'default', 'one')], [true, true]);
 });
 
-test('a start without its settings opens nothing', async () => {
+test('a restart without the earlier ACL settings grants no additional access', async () => {
   using files = new SecretFiles();
   const directory = new Directory();
   await directory.start({ aclFile: files.write('acl', 'user default off\nuser a on >a\n') });
@@ -66,7 +66,7 @@ test('a start without its settings opens nothing', async () => {
   assert.ok((await directory.start({ aclFile: files.write('acl', 'user a on >a\n') })).needsPassword);
 });
 
-test('a start takes in the lines that changed, and leaves the other users alone', async () => {
+test('a restart applies the changed lines of the ACL file, and leaves other users unchanged', async () => {
   using files = new SecretFiles();
   const directory = new Directory();
   const first = await directory.start({ aclFile: files.write('acl', 'user a on >a\nuser b on >b\nuser c on >c\n') });
@@ -85,7 +85,7 @@ test('a start takes in the lines that changed, and leaves the other users alone'
 
 const ADMIN_FILE = 'user default off\nuser admin on >secret ~* +@all\n';
 
-test('ACL LOAD of a file without an administrator is refused, and the users stay', async () => {
+test('ACL LOAD rejects a file without an administrator, and keeps the users', async () => {
   using files = new SecretFiles();
   const directory = new Directory();
   const users = await directory.start({ aclFile: files.write('acl', ADMIN_FILE) });
@@ -106,7 +106,7 @@ test('ACL LOAD of a file without an administrator is refused, and the users stay
   assert.equal(namesOf(users), 'default operator');
 });
 
-test('a start with an ACL file that locks every user out is refused, and the users stay', async () => {
+test('startup rejects an ACL file that locks out every user, and keeps the users', async () => {
   using files = new SecretFiles();
   const directory = new Directory();
   await directory.start({ aclFile: files.write('acl', ADMIN_FILE) });
@@ -117,7 +117,7 @@ test('a start with an ACL file that locks every user out is refused, and the use
   await new Directory().start({ aclFile: files.write('acl', 'user default off\n') });
 });
 
-test('requirepass replaces the passwords of the default user of the file', async () => {
+test('requirepass overrides the passwords that the ACL file gives the default user', async () => {
   using files = new SecretFiles();
   const aclFile = files.write('acl', 'user default on nopass ~* +@read +acl|load\n');
   const users = await new Directory().start({ aclFile, password: 'p' });
@@ -126,7 +126,7 @@ test('requirepass replaces the passwords of the default user of the file', async
   assert.match(users.lines.join(), /^user default on #\w{64} ~\* resetchannels -@all \+@read \+acl\|load$/);
 });
 
-test('a saved file is private, and is no change at the next start', async () => {
+test('a saved ACL file has mode 0600, and does not count as a change at the next start', async () => {
   using files = new SecretFiles();
   const directory = new Directory();
   const aclFile = files.write('acl', '');
@@ -140,7 +140,7 @@ test('a saved file is private, and is no change at the next start', async () => 
   assert.equal(namesOf(await directory.start({ aclFile })), 'default');
 });
 
-test('a new directory with an old file brings no user and no password back', async () => {
+test('a new data directory with outdated settings restores no deleted user or old password', async () => {
   using files = new SecretFiles();
   const settings = { aclFile: files.write('acl', 'user a on >a\n'), password: 'old' };
   const member = await new Directory().start(settings);
@@ -154,7 +154,7 @@ test('a new directory with an old file brings no user and no password back', asy
   }
 });
 
-test('on a full disk a change here is refused, and one of a peer is in force and written later', async () => {
+test("on a full disk a local change is rejected, while a peer's change applies and is stored later", async () => {
   const directory = new Directory();
   const [users, peer] = [await directory.start(), await new Directory().start()];
   directory.isFull = true;
@@ -167,7 +167,7 @@ test('on a full disk a change here is refused, and one of a peer is in force and
   assert.equal(namesOf(await directory.start()), 'b default');
 });
 
-test('rules of a newer release give no rights here, and are passed on unchanged', async () => {
+test('rules from a newer release grant no rights, and are replicated unchanged', async () => {
   const users = await new Directory().start();
   const bytes = Buffer.from('torc users 1\nuser 5 a on nopass +@all ~* only-on-mondays\n');
   await users.merge(bytes);
@@ -175,7 +175,7 @@ test('rules of a newer release give no rights here, and are passed on unchanged'
   assert.deepEqual(users.bytes, bytes);
 });
 
-test('a user, and all users, have a limit; at the limit users can be deleted', async () => {
+test('size limits apply to one user and to all users, and deletion still works at the limit', async () => {
   const users = new Users({ catalog, wallMs: () => wallMs });
   await assert.rejects(users.setUser('a', [`~${'x'.repeat(70_000)}`]), /must not exceed 65536 bytes/);
   const lines = Array.from({ length: 70 }, (_, at) => `user 5 u${at + 10} off ~${'x'.repeat(60_000)} -@all\n`);
@@ -184,7 +184,7 @@ test('a user, and all users, have a limit; at the limit users can be deleted', a
   assert.deepEqual(await users.deleteUsers(['u10']), ['u10']);
 });
 
-test('the file of version 1 is read, and every flipped bit of it is damage', () => {
+test('a version 1 users file is read, and any flipped bit is reported as corruption', () => {
   const bytes = readFileSync(new URL('../fixtures/users-1', import.meta.url));
   const users = new Users({ catalog, wallMs: () => wallMs, stored: decodeUsersFile(bytes) });
   assert.deepEqual([namesOf(users), accepts(users, 'app', 'secret')], ['app default', true]);

@@ -23,7 +23,7 @@ function providerOf(name: string, script: string, timeoutMs = 60_000): CommandPr
   return new CommandProvider({ kind: 'command', prefix: 'auto-', start: path, stop: path, timeoutMs }, '127.0.0.1:1');
 }
 
-test("the programs get the name and the address, and none of the node's settings", async (t) => {
+test("the provider's programs receive the node name and address, but none of the node's settings", async (t) => {
   process.env['TORC_REQUIREPASS'] = 'secret';
   t.after(() => delete process.env['TORC_REQUIREPASS']);
   const provider = providerOf('tells', 'echo "$# $* [$TORC_REQUIREPASS]" >> "$0.out"');
@@ -32,7 +32,7 @@ test("the programs get the name and the address, and none of the node's settings
   assert.equal(readFileSync(join(folder, 'tells.out'), 'utf8'), '2 auto-1 127.0.0.1:1 []\n1 auto-1 []\n');
 });
 
-test('a failure has the exit code and the last words', async () => {
+test('the error of a failed program has its exit code and the end of its stderr', async () => {
   const provider = providerOf('fails', 'seq 1000 >&2; echo no quota >&2; exit 3');
   await assert.rejects(provider.start(NODE), { name: 'ProviderError', message: /exit code 3: .{0,500} no quota$/ });
   await assert.rejects(providerOf('missing', '').start(NODE), { name: 'ProviderError', message: /ENOENT/ });

@@ -31,7 +31,7 @@ async function begin(
   return { api, provider: new KubernetesProvider({ kind: 'kubernetes', ...usual, ...more, server: api.url }) };
 }
 
-test('it scales by one, repeats nothing, and reads a token that was replaced', async (t) => {
+test('the provider scales by one replica, is idempotent, and rereads a replaced token', async (t) => {
   const { api, provider } = await begin(t);
   await provider.start(pod(3));
   await provider.start(pod(3));
@@ -43,7 +43,7 @@ test('it scales by one, repeats nothing, and reads a token that was replaced', a
   assert.deepEqual([api.replicas, api.methods.join()], [3, 'GET,PUT,GET,GET,PUT,GET']);
 });
 
-test('it deletes no pod but the one that is meant, and never the last', async (t) => {
+test('the provider refuses to scale if that would affect another pod or remove the last one', async (t) => {
   const { api, provider } = await begin(t);
   await assert.rejects(provider.stop(pod(1)), /has 3 replicas instead of 2/);
   await assert.rejects(provider.start(pod(5)), /has 3 replicas instead of 5/);
@@ -52,7 +52,7 @@ test('it deletes no pod but the one that is meant, and never the last', async (t
   assert.ok(!api.methods.includes('PUT'));
 });
 
-test('it deletes the claim of a pod only once the count excludes that pod', async (t) => {
+test("the provider deletes a pod's volume claim only after the replica count excludes that pod", async (t) => {
   const { api, provider } = await begin(t, { volumeClaim: 'data' });
   api.scale(4);
   await assert.rejects(provider.stop(pod(2)), /has 4 replicas instead of 3/);
@@ -64,7 +64,7 @@ test('it deletes the claim of a pod only once the count excludes that pod', asyn
   assert.deepEqual([api.replicas, [...api.claims]], [3, ['data-torc-2']]);
 });
 
-test('a count that changes between reading and writing is read again', async (t) => {
+test('the provider rereads a replica count that changed between its read and its write', async (t) => {
   const { api, provider } = await begin(t);
   api.scale(4);
   api.meddle = (method) => method === 'PUT' && (api.scale(6), false);
@@ -73,7 +73,7 @@ test('a count that changes between reading and writing is read again', async (t)
   assert.deepEqual([api.replicas, api.methods.length], [6, 3 + 6]);
 });
 
-test('failures name their cause, and never the token', async (t) => {
+test('errors state their cause, and never contain the token', async (t) => {
   const refuses = async (
     more: Partial<KubernetesSettings>,
     wanted: RegExp,

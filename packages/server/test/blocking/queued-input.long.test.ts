@@ -6,7 +6,7 @@ import { say, textOf } from '@torc/testkit/clients/user-talk';
 import { LedRing } from '../support/led-ring.ts';
 import { BlockedClients } from './blocked-clients.ts';
 
-test('when they fill their buffer, the blocked command ends with an error, and they run', async () => {
+test('if commands queued behind a blocked one fill the input buffer, it fails and they run', async () => {
   await using clients = await BlockedClients.start('standalone');
   const { client, reply } = await clients.block('BLPOP list 0');
   const key = 'k'.repeat(60_000);
@@ -16,7 +16,7 @@ test('when they fill their buffer, the blocked command ends with an error, and t
   assert.deepEqual(new Set(answers), new Set([0]));
 });
 
-test('the time for which their client was blocked does not count against the latency budget', async () => {
+test('time spent blocked does not count against the latency budget of queued commands', async () => {
   await using ring = await LedRing.start({ latencyBudgetMs: 500 });
   using client = await RawClient.connect(ring.port);
   await say(client, 'SET key value');

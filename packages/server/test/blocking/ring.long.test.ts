@@ -7,7 +7,7 @@ import { testBlocking } from './scenarios.ts';
 
 describe('blocking commands on a ring', () => testBlocking('ring'));
 
-test('CLIENT PAUSE delays the takes of blocked clients, but not their timeouts', async () => {
+test('CLIENT PAUSE delays the pops of blocked clients, but not their timeouts', async () => {
   await using clients = await BlockedClients.start('ring');
   const patient = await clients.block('BLPOP paused 0');
   const hasty = await clients.block('BLPOP paused 1');

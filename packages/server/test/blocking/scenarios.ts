@@ -21,7 +21,7 @@ const WAKING: Readonly<Record<string, Scenario>> = {
     assert.equal(await third.reply, 'order c d');
   },
 
-  async 'keys in several slots are tried in order, and each of them wakes'(clients) {
+  async 'keys in several slots are tried in order, and a push to any of them wakes the client'(clients) {
     await replies(clients, 'RPUSH k3 x', 'RPUSH k2 y');
     assert.equal(await say(clients.near, 'BLPOP k1 k2 k3 0'), 'k2 y');
     assert.equal(await say(clients.near, 'BLMPOP 0 3 k1 k2 k3 RIGHT'), 'k3 x');
@@ -32,7 +32,7 @@ const WAKING: Readonly<Record<string, Scenario>> = {
     }
   },
 
-  async 'a script, RENAME, SORT STORE and BLMOVE wake'(clients) {
+  async 'a script, RENAME, SORT STORE and BLMOVE wake a blocked client'(clients) {
     const moved = await clients.block('BLMOVE {w}a {w}b LEFT RIGHT 0');
     const last = await clients.block('BLPOP {w}b 0');
     await clients.far.command('EVAL', "redis.call('RPUSH', KEYS[1], '1')", '1', '{w}a');
@@ -44,14 +44,14 @@ const WAKING: Readonly<Record<string, Scenario>> = {
     }
   },
 
-  async 'a push that is undone in its transaction, and a value of another type, do not wake'(clients) {
+  async 'a push undone within its transaction, or a value of another type, wakes no client'(clients) {
     const { reply } = await clients.block('BLPOP undone 0');
     await replies(clients, 'MULTI', 'RPUSH undone a', 'LPOP undone', 'EXEC', 'SET undone text', 'DEL undone');
     await replies(clients, 'ZADD undone 1 member', 'DEL undone', 'RPUSH undone b');
     assert.equal(await reply, 'undone b');
   },
 
-  async 'an error after waking is the reply, and the element goes to the next waiter'(clients) {
+  async 'a woken client that fails gets the error, and the element goes to the next waiter'(clients) {
     const wrong = await clients.block('BRPOPLPUSH {e}from {e}text 0');
     const next = await clients.block('BLPOP {e}from 0');
     await replies(clients, 'SET {e}text 1', 'RPUSH {e}from a');
@@ -59,7 +59,7 @@ const WAKING: Readonly<Record<string, Scenario>> = {
     assert.equal(await next.reply, '{e}from a');
   },
 
-  async 'a sorted set wakes its own waiters'(clients) {
+  async 'a sorted set wakes the clients that wait for a sorted set'(clients) {
     const list = await clients.block('BLPOP scores 0');
     const sorted = await clients.block('BZPOPMIN scores other 0');
     await say(clients.far, 'ZADD scores 1 a');
@@ -80,7 +80,7 @@ const WAKING: Readonly<Record<string, Scenario>> = {
     assert.equal(await later.reply, 's2 3-0 f last');
   },
 
-  async 'XREADGROUP delivers an entry once, and fails when its group or key goes'(clients) {
+  async 'XREADGROUP delivers an entry once, and fails when its group or key is deleted'(clients) {
     await replies(clients, 'XGROUP CREATE jobs g $ MKSTREAM', 'XGROUP CREATE jobs h $');
     const first = await clients.block('XREADGROUP GROUP g c1 BLOCK 0 STREAMS jobs >');
     const second = await clients.block('XREADGROUP GROUP g c2 BLOCK 0 STREAMS jobs >');
@@ -95,7 +95,7 @@ const WAKING: Readonly<Record<string, Scenario>> = {
 };
 
 const CONNECTIONS: Readonly<Record<string, Scenario>> = {
-  async 'replies before a blocked command leave, and the commands after it wait'(clients) {
+  async 'replies before a blocked command are sent, and the commands after it wait'(clients) {
     const client = await clients.connect();
     const [set, popped, incremented] = ['SET n 1', 'BLPOP piped 0', 'INCR n'].map((one) => say(client, one));
     assert.equal(await set, 'OK');
@@ -104,7 +104,7 @@ const CONNECTIONS: Readonly<Record<string, Scenario>> = {
     assert.deepEqual([await popped, await incremented], ['piped a', '2']);
   },
 
-  async 'a timeout gives a null, and its time is not in the slow log'({ near }) {
+  async 'a timeout returns null, and the wait is not in the slow log'({ near }) {
     await say(near, 'CONFIG SET slowlog-log-slower-than 100000');
     assert.equal(await say(near, 'BLMOVE {t}a {t}b LEFT LEFT 0.11'), 'null');
     assert.doesNotMatch(await say(near, 'SLOWLOG GET'), /BLMOVE \{t\}/);
@@ -116,7 +116,7 @@ const CONNECTIONS: Readonly<Record<string, Scenario>> = {
     assert.deepEqual(answers, ['OK', 'QUEUED', 'null', 'null']);
   },
 
-  async 'CLIENT LIST, INFO and CLIENT UNBLOCK know a blocked client'(clients) {
+  async 'CLIENT LIST, INFO and CLIENT UNBLOCK recognize a blocked client'(clients) {
     const { near } = clients;
     const one = await clients.block('BLPOP unblocked 0');
     const two = await clients.block('BLPOP unblocked 0');
@@ -129,7 +129,7 @@ const CONNECTIONS: Readonly<Record<string, Scenario>> = {
     assert.match(await say(near, 'INFO clients'), /^blocked_clients:0\r$/m);
   },
 
-  async 'a closed connection takes nothing, and its later commands do not run'(clients) {
+  async 'a closed connection pops nothing, and its later commands do not run'(clients) {
     for (const how of ['destroy', 'end', 'resetAndDestroy'] as const) {
       const { client } = await clients.block(`BLPOP ${how} 0`);
       await new Promise((resolve) => client.socket.write(`LPOP ${how}\r\n`.repeat(20_000), resolve));

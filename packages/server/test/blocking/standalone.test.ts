@@ -7,7 +7,7 @@ import { testBlocking } from './scenarios.ts';
 
 describe('blocking commands', () => testBlocking('standalone'));
 
-test("a waiter comes before the pusher's next command, and shares the push's log batch", async () => {
+test("a blocked client is served before the pusher's next command, in the same log batch as the push", async () => {
   await using clients = await BlockedClients.start('standalone');
   const { engine } = clients.server.node;
   await say(clients.near, 'SET warm up');
@@ -18,7 +18,7 @@ test("a waiter comes before the pusher's next command, and shares the push's log
   assert.equal(engine.openBatch, batch + 1);
 });
 
-test('SWAPDB wakes', async () => {
+test('SWAPDB wakes a client that is blocked on a swapped key', async () => {
   await using clients = await BlockedClients.start('standalone');
   const { reply } = await clients.block('BLPOP list 0');
   await clients.near.sendMany('SELECT 1\r\nRPUSH list a\r\nSWAPDB 0 1\r\n', 3);

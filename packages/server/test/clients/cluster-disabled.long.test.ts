@@ -69,7 +69,7 @@ describe('--cluster-enabled no', { skip: torcOnly }, () => {
     }
   });
 
-  test("Torc's commands work, and can still find all nodes", async () => {
+  test("Torc's own commands work, and still discover all nodes", async () => {
     using files = new SecretFiles();
     const file = files.write('keys.jsonl', '');
     const [first = 0, second = 0] = ports();

@@ -37,7 +37,7 @@ function worseThan(worst: (cell: Cell) => Cell['verdict'], cells: readonly Cell[
   return cells.filter((cell) => VERDICTS.indexOf(cell.verdict) > VERDICTS.indexOf(worst(cell))).map(cellText);
 }
 
-test('a ring meets the yardstick, and exceeds it while no node crashes', { skip }, async (t) => {
+test('cluster clients recover on a ring as on Redis Cluster, and fare better while no node crashes', { skip }, async (t) => {
   await using ring = await startTorc();
   const cells = await runMatrix(ring, events, [...current, 'node-redis 5']);
   for (const cell of cells) if (cell.verdict !== 'unaffected') t.diagnostic(cellText(cell));
@@ -45,7 +45,7 @@ test('a ring meets the yardstick, and exceeds it while no node crashes', { skip 
 });
 
 if (isWhole) {
-  test('a Redis Cluster meets the yardstick', { skip: skip || redisServerMissing }, async (t) => {
+  test('cluster clients on a real Redis Cluster meet the baseline that the ring is held to', { skip: skip || redisServerMissing }, async (t) => {
     await using cluster = await startRedis();
     const cells = await runMatrix(cluster, events, current);
     for (const cell of cells) if (cell.verdict !== 'unaffected') t.diagnostic(cellText(cell));

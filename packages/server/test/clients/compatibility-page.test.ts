@@ -36,7 +36,7 @@ function table(): string {
   return `\n| program | version | tested with |\n|---|---|---|\n${lines.join('')}\n`;
 }
 
-test('a test runs every listed program', () => {
+test('every program on the compatibility page is run by a test', () => {
   for (const { name, environment, script, test: file } of TESTED_PROGRAMS) {
     if (script === undefined) assert.ok(read(`../${file}`).includes(name), `${file} does not run ${name}`);
     else assert.notEqual(read(`${environment}/${script}`), '');

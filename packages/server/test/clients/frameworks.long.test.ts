@@ -39,7 +39,7 @@ describe('frameworks on an unsharded database 0', { skip: torcOnly }, () => {
   after(() => ring[Symbol.asyncDispose]());
 
   for (const [name, { folder, missing }, file, ...args] of PROGRAMS) {
-    test(name, { skip: missing }, async () => {
+    test(`${name} works with only a host and a port configured`, { skip: missing }, async () => {
       const options = { cwd: folder, timeout: 120_000, killSignal: 'SIGKILL' } as const;
       const { stdout } = await promisify(execFile)(file, [...args, ...ring.ports.map(String)], options);
       assert.equal(stdout, 'done\n');

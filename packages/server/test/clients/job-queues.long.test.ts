@@ -22,13 +22,13 @@ async function runQueues(port: number, meanwhile: () => Promise<void>): Promise<
   assert.deepEqual((await Promise.all(queues.map((queue) => queue.finish()))).flat(), []);
 }
 
-test('on a standalone node', options, async () => {
+test('job queues complete every job on a standalone node', options, async () => {
   await using torc = await TorcProcess.start();
   await runFeatures(`redis://127.0.0.1:${torc.port}`);
   await runQueues(torc.port, () => Promise.resolve());
 });
 
-test('on a ring, while the leader is killed', options, async () => {
+test('job queues complete every job on a ring whose leader is killed', options, async () => {
   await using ring = await startRing();
   const { port } = ring.node(1);
   const url = `redis://127.0.0.1:${port}`;

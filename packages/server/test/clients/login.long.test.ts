@@ -51,7 +51,7 @@ for (const [mode, isTls] of [
   ['cluster', false],
   ['cluster', true],
 ] as const) {
-  describe(`${mode === 'single' ? 'a lone node' : 'a ring, in cluster mode'}, ${isTls ? 'TLS' : 'plain'}`, {
+  describe(`${mode === 'single' ? 'a standalone node' : 'a ring in cluster mode'}, ${isTls ? 'TLS' : 'no TLS'}`, {
     skip: torcOnly,
   }, () => {
     const files = new SecretFiles();
@@ -88,20 +88,20 @@ for (const [mode, isTls] of [
       ['redis-py', python, 'venv/bin/python', 'login.py'],
       ['go-redis', go, './dbsize', 'login'],
     ] as const) {
-      test(name, { skip: missing }, async () => {
+      test(`a restricted user can log in with ${name}`, { skip: missing }, async () => {
         const args = [program, mode, urlOf('app:secret'), ...(isTls ? [authority.folder] : [])];
         assert.equal(await outputOf(file, args, { cwd: folder }), 'done');
       });
     }
 
-    test('redis-cli', { skip: redisCliMissing }, async () => {
+    test('a restricted user can log in with redis-cli', { skip: redisCliMissing }, async () => {
       const tls = isTls ? ['--tls', '--cacert', pem('ca.crt'), '--cert', pem('app.crt'), '--key', pem('app.key')] : [];
       const args = [...(mode === 'cluster' ? ['-c'] : []), '--user', 'app', '--pass', 'secret', ...tls];
       const { stdout } = await redisCli(port, args, 'SET app:cli 1\nGET app:cli\nGET other\n');
       assert.match(stdout.toString(), /^OK\n1\nNOPERM/);
     });
 
-    test('the commands of torc', async () => {
+    test('the torc command line logs in with a user name and password', async () => {
       await torc('app:secret', 'put', 'app:torc', 'value');
       assert.equal(await torc('app:secret', 'get', 'app:torc', '--level', 'all'), 'value');
       assert.match(await torc('admin:admin', 'bench', '--requests', '200', '--keys', '100', '--json'), /^\{/);

@@ -38,7 +38,7 @@ describe('programs with client libraries on a ring of three', { skip: torcOnly }
   for (const { name, covers, environment, script } of TESTED_PROGRAMS) {
     if (script === undefined) continue;
     const [language, file] = environment === 'python' ? [python, 'venv/bin/python'] : [node, process.execPath];
-    test(`${name}: ${covers}`, { skip: language.missing }, async () => {
+    test(`${name} works: ${covers}`, { skip: language.missing }, async () => {
       assert.equal(await outputOf(language, file, script, ring), 'done');
     });
   }

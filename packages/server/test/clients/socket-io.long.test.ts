@@ -33,14 +33,14 @@ function startSites(ports: readonly number[]): Sites {
   };
 }
 
-test('on a standalone node', options, async () => {
+test('two socket.io servers exchange messages through a standalone node', options, async () => {
   await using node = await TorcProcess.start();
   using sites = startSites([node.port, node.port]);
   await sites.check('lossless');
 });
 
 test(
-  "on a ring, a leader's death loses no message, and a server recovers from the death of its node",
+  'on a ring, socket.io loses no message when a leader dies, and recovers when its own node dies',
   options,
   async () => {
     await using ring = await TorcRing.start(3);

@@ -6,7 +6,7 @@ import { say } from '@torc/testkit/clients/user-talk';
 import { LoneNode } from '../support/lone-node.ts';
 import { FIXTURE_COLLECTIONS } from './fixture-contents.ts';
 
-test('a directory with the first encoding of collections opens, and has all five types', async () => {
+test('a data directory with version 1 of the collection format opens, and has all five types', async () => {
   await using node = await LoneNode.start({}, new URL('../fixtures/collections-1', import.meta.url));
   using client = await RawClient.connect(node.port);
   for (const [line, reply] of FIXTURE_COLLECTIONS.flatMap(({ reads }) => reads)) {

@@ -60,7 +60,7 @@ describe('large collections', () => {
     await assertWhole(client, 'copy');
   });
 
-  test('long reads that overlap do not starve a write', async () => {
+  test('overlapping long reads do not starve a write', async () => {
     await using node = await LoneNode.start();
     using first = await RawClient.connect(node.port);
     using writer = await RawClient.connect(node.port);

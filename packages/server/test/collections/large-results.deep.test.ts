@@ -6,7 +6,7 @@ import { say } from '@torc/testkit/clients/user-talk';
 import { LedRing } from '../support/led-ring.ts';
 import { LoneNode } from '../support/lone-node.ts';
 
-test('a result of few large elements may exceed the limit of one entry', async () => {
+test('a stored result of a few large elements may exceed the size limit of one log entry', async () => {
   await using ring = await LedRing.start();
   using client = await RawClient.connect(ring.port);
   for (let n = 0; n < 24; n += 1) await client.command('SADD', '{a}set', `${n}`.padEnd(1_000_000, '.'));

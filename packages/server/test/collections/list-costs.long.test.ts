@@ -21,7 +21,7 @@ async function fill(client: RawClient): Promise<void> {
   );
 }
 
-test('a queue costs as much after its elements have been replaced twice as at first', async () => {
+test('list pushes and pops cost no more after the elements have been replaced twice', async () => {
   await using node = await LoneNode.start();
   using client = await RawClient.connect(node.port);
   await fill(client);
@@ -33,7 +33,7 @@ test('a queue costs as much after its elements have been replaced twice as at fi
   }
 });
 
-test('a change in the middle writes one path, and an index reads one', async () => {
+test('a change in the middle of a list writes one tree path, and LINDEX reads one', async () => {
   await using node = await LoneNode.start();
   using client = await RawClient.connect(node.port);
   await fill(client);
@@ -48,7 +48,7 @@ test('a change in the middle writes one path, and an index reads one', async () 
   }
 });
 
-test('LTRIM only detaches the pages that it removes', async () => {
+test('LTRIM detaches the removed pages without visiting them', async () => {
   await using node = await LoneNode.start();
   using client = await RawClient.connect(node.port);
   await fill(client);

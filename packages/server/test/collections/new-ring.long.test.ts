@@ -4,7 +4,7 @@ import { RawClient } from '@torc/testkit/clients/raw-client';
 import { say } from '@torc/testkit/clients/user-talk';
 import { ChangingRing } from '@torc/testkit/processes/changing-ring';
 
-test('a ring that has just been founded accepts collections on every node', async () => {
+test('a newly bootstrapped ring accepts collections on every node', async () => {
   await using ring = new ChangingRing();
   await ring.found(3, '--partitions', '8');
   const hset = async (port: number): Promise<string> => {

@@ -147,8 +147,8 @@ describe('sorted sets, geo and HyperLogLogs', { skip: torcOnly || redisServerMis
   test('unusual scores are parsed and printed as in Redis', scores);
   test('members of a large removed range are gone for every command', largeSets);
   test('every kind of write wakes a blocked pop', blockedPops);
-  test('searches near the poles and the date line, and stored distances', edgesOfTheMap);
-  test("each server reads the other's HyperLogLogs", exchangedHyperLogLogs);
-  test('corrupt HyperLogLogs give the same errors', corruptHyperLogLogs);
-  test('a result that is too large to hold is an error, and writes nothing', heldResults);
+  test('geo searches near the poles and the date line, and stored distances, match Redis', edgesOfTheMap);
+  test("Torc and Redis read each other's HyperLogLogs", exchangedHyperLogLogs);
+  test('corrupt HyperLogLogs give the same errors as in Redis', corruptHyperLogLogs);
+  test('a result over the memory limit is an error, and writes nothing', heldResults);
 });

@@ -131,14 +131,14 @@ for (const { server, commands, calls } of SUITES) {
     });
     after(() => Promise.all([torc.remove(), ring[Symbol.asyncDispose](), reference[Symbol.asyncDispose]()]));
 
-    test(`${calls.length} calls on a standalone node, in RESP2`, async () => {
+    test(`${calls.length} calls give the same results on a standalone node, in RESP2`, async () => {
       using pair = await Pair.open(torc.port, reference.port, 2);
       const problems: string[] = [];
       for (const call of calls) problems.push(...(await compareCall(pair, call, false)));
       assert.deepEqual(problems, []);
     });
 
-    test('a sample of the calls on a ring, alone and in MULTI, in RESP3', async () => {
+    test('a sample of the calls gives the same results on a ring, alone and in MULTI, in RESP3', async () => {
       using pair = await Pair.open(ring.node.port, reference.port, 3);
       const random = new Seeded(1);
       const problems: string[] = [];
@@ -150,7 +150,7 @@ for (const { server, commands, calls } of SUITES) {
       assert.deepEqual(problems, []);
     });
 
-    test('COMMAND INFO describes the commands alike', async () => {
+    test('COMMAND INFO gives the same descriptions', async () => {
       using pair = await Pair.open(torc.port, reference.port, 2);
       assert.deepEqual(
         await differences(
@@ -161,7 +161,7 @@ for (const { server, commands, calls } of SUITES) {
       );
     });
 
-    test('the same key permissions are needed', async () => {
+    test('the commands need the same key permissions', async () => {
       using pair = await Pair.open(torc.port, reference.port, 2);
       for (const keys of ['%R~*', '%W~*', '~{t}a', '~*']) {
         await pair.one('ACL', 'SETUSER', 'u', 'reset', '+@all', keys);

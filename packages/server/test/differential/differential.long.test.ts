@@ -2,7 +2,7 @@
  * Sends every command of the command table to Torc and to the local redis-server, and expects identical replies.
  *
  * `TORC_SEED` repeats a run. `TORC_DIFFERENTIAL_SEEDS` and `TORC_DIFFERENTIAL_COMMANDS` make it longer. The only
- * permitted differences are listed, with reasons, in `rules.ts` and `scripts/differences.ts`.
+ * permitted differences are listed, with reasons, in `rules.ts` and `scenarios/differences.ts`.
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
@@ -75,7 +75,7 @@ const SCRIPTS = [
 
 const skip = againstRedis ? 'Torc is what is compared' : redisServerMissing;
 
-describe('Torc and redis-server answer alike', { skip }, () => {
+describe('Torc and redis-server give the same replies', { skip }, () => {
   const coverage = new Coverage();
   let torc: TorcProcess;
   let redis: RedisProcess;
@@ -105,7 +105,7 @@ describe('Torc and redis-server answer alike', { skip }, () => {
     }
 
     for (let seed = firstSeed; seed < firstSeed + seeds; seed += 1) {
-      test(`RESP${protocol}, ${commands} made-up commands, seed ${seed}`, async () => {
+      test(`RESP${protocol}, ${commands} random commands, seed ${seed}`, async () => {
         const lines = [await Line.open(torc.port), await Line.open(redis.port)];
         for (const one of lines) {
           await one.send([['FLUSHALL']]);
@@ -127,7 +127,7 @@ describe('Torc and redis-server answer alike', { skip }, () => {
     });
   }
 
-  test('every row of the table was compared', (context) => {
+  test('every command of the command table was compared', (context) => {
     const rows = Coverage.rows();
     context.diagnostic(`${rows.length} rows, ${coverage.total} replies compared, first seed ${firstSeed}`);
     assert.deepEqual(coverage.missing(ONLY_ERRORS), []);

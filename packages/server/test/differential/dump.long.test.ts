@@ -51,7 +51,7 @@ describe('DUMP and RESTORE', { skip: torcOnly }, () => {
     return reply instanceof ErrorReply ? reply.message : 'no error';
   }
 
-  test('go from redis-server 7.0 to Torc, and back', { skip: redisServerMissing }, async () => {
+  test('values move from redis-server 7.0 to Torc, and back', { skip: redisServerMissing }, async () => {
     await using redis = await RedisProcess.start('--sanitize-dump-payload', 'yes');
     using client = await RawClient.connect(redis.port);
     await writeEveryType(client);
@@ -61,7 +61,7 @@ describe('DUMP and RESTORE', { skip: torcOnly }, () => {
   });
 
   for (const { name, program, missing, hasFieldExpiries } of SOURCES) {
-    test(`go from ${name} to Torc`, { skip: missing }, async () => {
+    test(`values move from ${name} to Torc`, { skip: missing }, async () => {
       await using redis = await RedisProcess.startProgram(program);
       using client = await RawClient.connect(redis.port);
       await writeEveryType(client);
@@ -73,7 +73,7 @@ describe('DUMP and RESTORE', { skip: torcOnly }, () => {
     });
   }
 
-  test('a large hash whose fields all expire is built in slices, and ends with its last field', async () => {
+  test('a large hash whose fields all expire is restored in slices, and expires with its last field', async () => {
     const fields = Array.from({ length: 5000 }, (_, at) => `field ${at}`);
     await run(torc, 'HSETEX', 'h', 'PXAT', FAR_AHEAD_MS, 'FIELDS', 5000, ...fields.flatMap((f) => [f, f.repeat(30)]));
     await run(torc, 'SET', 'copy', 'old');

@@ -92,7 +92,7 @@ async function events(subscriber: Line): Promise<string[]> {
   return found;
 }
 
-describe('the expiry of fields', { skip: torcOnly || REDIS.missing }, () => {
+describe('hash field expiry matches Redis 8.8', { skip: torcOnly || REDIS.missing }, () => {
   let lone: LoneNode;
   let ring: LedTalk;
   let redis: RedisProcess;
@@ -115,19 +115,19 @@ describe('the expiry of fields', { skip: torcOnly || REDIS.missing }, () => {
     }
   }
 
-  test('on a ring, in RESP3', async () => {
+  test('replies and data match on a ring, in RESP3', async () => {
     using pair = await Pair.open(ring.node.port, redis.port, 3);
     await compareCalls(pair, 60);
   });
 
-  test('on a standalone node with tiny pages, with keyspace events', async () => {
+  test('replies, data and keyspace events match on a standalone node with tiny pages', async () => {
     using pair = await Pair.open(lone.port, redis.port, 2);
     using subscriber = await Pair.open(lone.port, redis.port, 2);
     await subscriber.send([['FLUSHALL'], ['CONFIG', 'SET', 'notify-keyspace-events', 'Egh'], ['PSUBSCRIBE', '*']]);
     await compareCalls(pair, 600, subscriber);
   });
 
-  test('relative times count from now', async () => {
+  test('relative expiry times count from the current time', async () => {
     using pair = await Pair.open(lone.port, redis.port, 2);
     const setters = ['HEXPIRE r 100', 'HPEXPIRE r 99001', 'HGETEX r EX 70', 'HGETEX r PX 5000'];
     const calls = setters.flatMap((setter) => [`${setter} FIELDS 1 a`, 'HTTL r FIELDS 3 a b c']);
@@ -138,7 +138,7 @@ describe('the expiry of fields', { skip: torcOnly || REDIS.missing }, () => {
     await assertAlike(pair, [['EVAL', `return {${script}}`, '1', 'r']]);
   });
 
-  test('COMMAND INFO describes the commands alike', async () => {
+  test('COMMAND INFO gives the same descriptions', async () => {
     using pair = await Pair.open(lone.port, redis.port, 2);
     const { torc, redis: theirs } = await pair.one('COMMAND', 'INFO', ...COMMANDS);
     assert.equal(line(torc), line(theirs).replaceAll(/\$"notes" \$"[^"]*" /g, ''));

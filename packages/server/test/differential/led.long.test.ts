@@ -1,5 +1,5 @@
 /**
- * Compares a ring whose partitions have leaders with the local redis-server, using the same scripts as for a standalone
+ * Compares an in-process ring with the local redis-server, using the same scenarios as for a standalone
  * node. All commands take the ring's code path. Keys are put into one slot, except in commands that Redis's own clients
  * would split across nodes.
  */
@@ -32,7 +32,7 @@ const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 1500);
 const seed = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 1e9));
 
 const SCRIPTS = [CONNECTION, CLIENTS, SCANS, SERVER, TOOLS, USERS, PUBSUB, LUA_COMMANDS];
-/** Scripts that run with all keys in one slot. */
+/** Scenarios that run with all keys in one slot. */
 const TAGGED = [TRANSACTIONS, COMPLAINTS, CHANGES];
 
 /** Transaction commands and multi-key commands that need a single slot. They are compared with all keys in one slot. */
@@ -40,7 +40,7 @@ const TOGETHER: ReadonlySet<string> = new Set(
   'multi exec discard watch copy rename renamenx msetnx bitop lcs'.split(' '),
 );
 
-describe('a ring with leaders and redis-server answer alike', { skip: torcOnly || redisServerMissing }, () => {
+describe('an in-process ring and redis-server give the same replies', { skip: torcOnly || redisServerMissing }, () => {
   const coverage = new Coverage();
   let folder: string;
   let node: LedNode;
@@ -56,7 +56,7 @@ describe('a ring with leaders and redis-server answer alike', { skip: torcOnly |
 
   for (const protocol of [2, 3] as const) {
     for (const script of [...SCRIPTS, ...TAGGED]) {
-      // This script does not depend on the protocol version, so it runs only with RESP2.
+      // This scenario does not depend on the protocol version, so it runs only with RESP2.
       if (script === CHANGES && protocol === 3) continue;
       test(`RESP${protocol}, ${script.name}`, async () => {
         const ring = { isRing: true, isTagged: TAGGED.includes(script) };
@@ -65,8 +65,8 @@ describe('a ring with leaders and redis-server answer alike', { skip: torcOnly |
     }
 
     for (const isTagged of [true, false]) {
-      const where = isTagged ? 'in one slot' : 'over the slots';
-      test(`RESP${protocol}, ${commands} made-up commands ${where}, seed ${seed}`, async () => {
+      const where = isTagged ? 'in one slot' : 'across slots';
+      test(`RESP${protocol}, ${commands} random commands ${where}, seed ${seed}`, async () => {
         for (const port of [node.port, redis.port]) {
           const line = await Line.open(port);
           await line.send([['FLUSHALL']]);

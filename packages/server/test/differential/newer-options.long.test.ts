@@ -53,7 +53,7 @@ describe('Torc and Redis 8.8', { skip: torcOnly || REDIS.missing }, () => {
       assertSame(protocol, ['ZADD z 1.5 a inf b', 'SET text x', ...RANKS]));
   }
 
-  test('describe the commands alike', () => assertSame(2, ['COMMAND INFO xackdel xdelex zrank zrevrank']));
+  test('give the same COMMAND INFO for the newer commands', () => assertSame(2, ['COMMAND INFO xackdel xdelex zrank zrevrank']));
 
   for (const [name, commands] of Object.entries(CORRECTED_SINCE_7_0)) {
     test(`agree on streams after ${name}`, () => assertSame(2, ['XADD s 5 a b', 'XGROUP CREATE s g $', ...commands]));
@@ -64,7 +64,7 @@ describe('Torc and Redis 8.8', { skip: torcOnly || REDIS.missing }, () => {
     return assertSame(2, [...adds, 'XLEN s', 'XTRIM s MAXLEN ~ 0 LIMIT 2', 'XTRIM s MINID ~ 1-11']);
   });
 
-  test('agree on the events of an expired key: Redis sends those that other tests expect of Torc', async () => {
+  test('send the same keyspace events for an expired key', async () => {
     await using lazy = await RedisProcess.startProgram(REDIS.program, '--enable-debug-command', 'yes');
     const [client, subscriber] = [await Line.open(lazy.port), await Line.open(lazy.port)];
     const send = (...commands: readonly string[]): Promise<unknown> =>

@@ -37,7 +37,7 @@ function isLoneMerge(command: readonly Buffer[]): boolean {
   return command.length === 2 && String(command[0]) === 'pfmerge';
 }
 
-describe('rights are those of redis-server', {
+describe('ACL decisions match redis-server', {
   skip: againstRedis ? 'Torc is what is compared' : redisServerMissing,
 }, () => {
   const files = new SecretFiles();
@@ -76,7 +76,7 @@ describe('rights are those of redis-server', {
     return replies.filter(({ redis: theirs }) => theirs.kind === '+').length;
   }
 
-  test('every category, given and taken, against every command', async (context) => {
+  test('granting or revoking each category has the same effect on every command', async (context) => {
     let allowed = 0;
     for (const category of CATEGORIES) {
       for (const rules of [
@@ -93,7 +93,7 @@ describe('rights are those of redis-server', {
     assert.ok(allowed > CATEGORIES.length * ROWS.length);
   });
 
-  test('reading and writing by key pattern, for every command with keys', async () => {
+  test('read and write key patterns have the same effect on every command with keys', async () => {
     const random = new Seeded(1);
     const keyed = ROWS.filter(({ keySpecs }) => keySpecs.length > 0);
     // A script gets a valid number of keys. Redis truncates an invalid one in this check, and rejects it afterwards.
@@ -116,7 +116,7 @@ describe('rights are those of redis-server', {
     assert.equal(line(verdict), `$"This user has no permissions to access the 'visits' key"`);
   });
 
-  test('random sequences of rules about commands, subcommands and categories', async () => {
+  test('random sequences of command, subcommand and category rules have the same effect', async () => {
     const random = new Seeded(2);
     const targets = [
       '@all',
@@ -144,7 +144,7 @@ describe('rights are those of redis-server', {
     await setUser(names.parts.map(({ text }) => `+${text}`));
   });
 
-  test('each loads the ACL file that the other saved', async () => {
+  test('each server loads the ACL file that the other saved', async () => {
     await setUser(
       'on >p ~1 %R~a* &news +@all -@dangerous +hset -client +client|id -xgroup|create (+keys %W~b)'.split(' '),
     );

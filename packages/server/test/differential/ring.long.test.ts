@@ -24,7 +24,7 @@ const seed = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 1e9))
 
 /**
  * The commands that are sent between nodes, each of which must be compared. CLUSTER commands are left to a separate
- * script. ACL commands are left out because they run on the receiving node, as in `rights.test.ts`, and reach its peers
+ * scenario. ACL commands are omitted: they run on the receiving node, as in `rights.test.ts`, and reach its peers
  * as a users document.
  */
 const CARRIED = COMMANDS.rows
@@ -32,7 +32,7 @@ const CARRIED = COMMANDS.rows
   .filter(({ keys, name, onRing }) => (keys[0] > 0 || onRing !== undefined) && !/^(cluster|acl)\|/.test(name))
   .filter(({ name }) => !isOnlyTorc(name));
 
-describe('a ring of three and redis-server answer alike', {
+describe('a ring of three and redis-server give the same replies', {
   skip: torcOnly || redisServerMissing || redisCliMissing,
 }, () => {
   const coverage = new Coverage();
@@ -60,7 +60,7 @@ describe('a ring of three and redis-server answer alike', {
       });
     }
 
-    test(`RESP${protocol}, ${commands} made-up commands over the nodes, seed ${seed}`, async () => {
+    test(`RESP${protocol}, ${commands} random commands spread over the nodes, seed ${seed}`, async () => {
       for (const port of [ring.node(1).port, redis.port]) {
         const line = await Line.open(port);
         await line.send([['FLUSHALL']]);
@@ -72,7 +72,7 @@ describe('a ring of three and redis-server answer alike', {
     });
   }
 
-  test('every command that a ring carries was compared', (context) => {
+  test('every command that a ring supports was compared', (context) => {
     context.diagnostic(`${CARRIED.length} carried, ${coverage.total} replies compared, seed ${seed}`);
     // No script runs long here, so there is none to kill.
     const missing = new Set(coverage.missing(new Set(['script|kill', 'function|kill'])));

@@ -1,5 +1,5 @@
 /**
- * Types and helpers for scripted comparisons. Scripts cover what random commands cannot: commands that change the
+ * Types and helpers for comparison scenarios. They cover what random commands cannot: commands that change the
  * connection or the server, and iterations that take several calls.
  */
 import assert from 'node:assert/strict';
@@ -14,7 +14,7 @@ export interface ScriptContext {
   readonly redisPort: number;
   readonly protocol: 2 | 3;
   readonly coverage: Coverage;
-  /** True if Torc runs as a ring. Scripts then skip the checks that apply only to a standalone node. */
+  /** True if Torc runs as a ring. Scenarios then skip the checks that apply only to a standalone node. */
   readonly isRing?: boolean;
   /** Keys are put into one slot. */
   readonly isTagged?: boolean;

@@ -38,7 +38,7 @@ const WEIGHTS = ['', ' ', ' 1', '1 ', '\t-1', '1\0x', '\0'].concat(
   '. 1. .5e1 1e +7 -0 0e999 inf -Infinity infx nan 0x10 0x.8p1 0x 1_0 1e999 1e-999 1e-310 0x1p9999'.split(' '),
 );
 
-describe('SORT equals that of redis-server', { skip: torcOnly || redisServerMissing }, () => {
+describe('SORT matches redis-server', { skip: torcOnly || redisServerMissing }, () => {
   let lone: LoneNode;
   let redis: RedisProcess;
   let pair: Pair;
@@ -68,7 +68,7 @@ describe('SORT equals that of redis-server', { skip: torcOnly || redisServerMiss
     }
   });
 
-  test('when the destination is also read', async () => {
+  test('when the destination is also a source', async () => {
     await assertAlike(['RPUSH l 2 1 2', 'MSET v1 a v2 b', 'SORT l GET v* STORE v2', 'LRANGE v2 0 -1']);
     await assertAlike(['SORT l DESC STORE l', 'LRANGE l 0 -1']);
   });
@@ -85,7 +85,7 @@ describe('SORT equals that of redis-server', { skip: torcOnly || redisServerMiss
     assert.match(line(torc), /^-"ERR The user executing the script/);
   });
 
-  test('with unusual numbers', async () => {
+  test('with unusual number formats as weights', async () => {
     await assertAlike(['RPUSH odd a b c', 'MSET n:b 0.5 n:c 6']);
     for (const weight of WEIGHTS) {
       await pair.one('SET', 'n:a', weight);

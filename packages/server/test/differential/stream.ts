@@ -11,7 +11,7 @@ import { isOnlyTorc, RULES } from './rules.ts';
 
 /**
  * Commands excluded from the random stream. They are slow, or change connection or server state in a way that needs a
- * script.
+ * scenario.
  */
 const SCRIPTED: ReadonlySet<string> = new Set(
   [
@@ -41,7 +41,7 @@ interface Talk {
 export interface StreamOptions {
   /** Connections are assigned to these ports round-robin. */
   readonly torcPorts: readonly number[];
-  /** The entries of the command table from which commands are generated. None may need a script. */
+  /** The entries of the command table from which commands are generated. None may need a scenario. */
   readonly rows: readonly Command[];
   readonly redisPort: number;
   readonly seed: number;

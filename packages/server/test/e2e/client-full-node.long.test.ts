@@ -7,7 +7,7 @@ import { outcomeOf } from '@torc/testkit/clients/outcome-of';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
-test('calls go to other nodes when one has no room for another client', { timeout: 300_000 }, async () => {
+test('calls go to other nodes when one is at its connection limit', { timeout: 300_000 }, async () => {
   await using ring = await TorcRing.start(3, () => '', '--max-connections', '3');
   const held: RawClient[] = [];
   for (let n = 0; n < 3; n += 1) {

@@ -6,7 +6,7 @@ import { MACHINE } from '@torc/client/socket';
 import { outcomeOf } from '@torc/testkit/clients/outcome-of';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
-test('a read that gives up after 20 ms does not cost another caller his write', { timeout: 240_000 }, async () => {
+test("a read that times out on a stalled node does not fail another caller's write", { timeout: 240_000 }, async () => {
   await using node = await TorcProcess.start();
   const store = await connectWith(MACHINE, { nodes: [`127.0.0.1:${node.port}`] });
   await store.put('a', '1');

@@ -37,7 +37,7 @@ describe('the client and a ring of three processes', { skip: torcOnly || redisCl
     await ring[Symbol.asyncDispose]();
   });
 
-  test('what is written is read, by bytes and by text, from one seed', async () => {
+  test('a client with one seed node reads back binary and text values', async () => {
     const store = await connect({ nodes: [`127.0.0.1:${ring.ports[1]}`] });
     const every = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
     assert.equal((await store.put(every, every)).homes.length >= 2, true);
@@ -51,7 +51,7 @@ describe('the client and a ring of three processes', { skip: torcOnly || redisCl
     assert.deepEqual(await store.get(''), Buffer.alloc(0));
   });
 
-  test('contexts supersede what was seen, and come through a text', async () => {
+  test('a write with a context supersedes the versions that were read', async () => {
     const store = await connect();
     await store.put('ctx', 'one');
     const { context, values } = await store.read('ctx');
@@ -62,7 +62,7 @@ describe('the client and a ring of three processes', { skip: torcOnly || redisCl
     assert.equal(String(await store.get('ctx')), 'two, three');
   });
 
-  test('values go when their time has come', async () => {
+  test('a value is readable only until its expiry time', async () => {
     const store = await connect();
     await store.put('gone', 'x', { expiresAtMs: Date.now() - 1000 });
     assert.equal(await store.get('gone'), undefined);
@@ -70,7 +70,7 @@ describe('the client and a ring of three processes', { skip: torcOnly || redisCl
     assert.equal(String(await store.get('stays')), 'x');
   });
 
-  test('a batch has an outcome for each, and one key keeps its order', async () => {
+  test('a batch returns an outcome for each operation, and keeps the order per key', async () => {
     const store = await connect();
     const results = await store.batch([
       { do: 'put', key: 'b1', value: '1' },
@@ -89,7 +89,7 @@ describe('the client and a ring of three processes', { skip: torcOnly || redisCl
     assert.equal(results[4]?.do === 'failed' && results[4].error.code, 'invalid');
   });
 
-  test('errors are of the closed set', async () => {
+  test('invalid, aborted and unservable calls fail with their documented error codes', async () => {
     const store = await connect();
     await assert.rejects(store.put('x'.repeat(70_000), 'v'), has('invalid'));
     await assert.rejects(store.get('k', { level: 9 }), has('level-impossible'));
@@ -100,7 +100,7 @@ describe('the client and a ring of three processes', { skip: torcOnly || redisCl
     assert.ok(offered === 'not-seen' || has('unsupported')(offered), String(offered));
   });
 
-  test('a scan shows every key, or says that the ring does not offer it', async () => {
+  test('a scan returns every key, or fails as unsupported', async () => {
     const store = await connect({ bucket: 7 });
     const wanted = Array.from({ length: 30 }, (_, n) => `s${n}`);
     await Promise.all(wanted.map((key) => store.put(key, 'v')));
@@ -117,7 +117,7 @@ describe('the client and a ring of three processes', { skip: torcOnly || redisCl
     assert.deepEqual([...keys].sort(), wanted.toSorted());
   });
 
-  test('a session sees what it wrote, through whichever node', async () => {
+  test('a session reads its own writes at level one', async () => {
     const session = (await connect({ readLevel: 'one', writeLevel: 'one' })).session();
     for (let n = 0; n < 50; n += 1) {
       await session.put('mine', String(n));
@@ -127,7 +127,7 @@ describe('the client and a ring of three processes', { skip: torcOnly || redisCl
     assert.equal(await session.get('mine'), undefined);
   });
 
-  test('with a node killed in the middle, what was acknowledged is read, and nothing fails but with its name', async () => {
+  test('when a node is killed, acknowledged writes stay readable, and every failure is a TorcError', async () => {
     const store = await connect({ retryBlindWrites: true });
     const applied = new Set<string>();
     const unknown: UnknownOutcome[] = [];
@@ -151,8 +151,8 @@ describe('the client and a ring of three processes', { skip: torcOnly || redisCl
   });
 });
 
-describe('the client and a node that is alone', { skip: torcOnly }, () => {
-  test('it has levels and ids, and is asked at the address that was given', async () => {
+describe('the client and a standalone node', { skip: torcOnly }, () => {
+  test('levels and write ids work, and the client connects only to the configured address', async () => {
     await using node = await TorcProcess.start();
     await using tunnel = await Relay.to(() => node.port);
     const store = await connectWith(MACHINE, { nodes: [`127.0.0.1:${tunnel.port}`], bucket: 3 });

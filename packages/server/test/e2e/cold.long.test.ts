@@ -66,7 +66,7 @@ describe('data larger than memory', { skip: againstRedis }, () => {
     }
   }
 
-  test(`${KEYS} keys of 1 KiB are written, and read back out of ${MEMORY_BYTES / KIB / KIB} MiB`, async () => {
+  test(`${KEYS} keys of 1 KiB are written and read back with ${MEMORY_BYTES / KIB / KIB} MiB of memory`, async () => {
     for (let from = 0; from < KEYS; from += 500) {
       const commands = Array.from({ length: 500 }, (_, n) => encode(['SET', `key ${from + n}`, valueOf(from + n)]));
       const replies = await client.sendMany(Buffer.concat(commands), 500);
@@ -81,7 +81,7 @@ describe('data larger than memory', { skip: againstRedis }, () => {
     assert.match(info.get('db0') ?? '', new RegExp(`^keys=${KEYS},`));
   });
 
-  test('TORC.EXPLAIN tells where a key was looked for', async () => {
+  test('TORC.EXPLAIN lists the places that a read searched', async () => {
     const lines = await client.command('TORC.EXPLAIN', 'key 77');
     assert.ok(Array.isArray(lines));
     const text = lines.map((line) => textOf(line)).join('\n');
@@ -97,7 +97,7 @@ describe('data larger than memory', { skip: againstRedis }, () => {
     assert.ok(Array.isArray(absent) && absent.some((line) => textOf(line) === 'record: none'));
   });
 
-  test('deletes of cold keys count what was there, and all is so after a stop and a start', async () => {
+  test('DEL counts the keys that existed on disk, and the deletes survive a restart', async () => {
     const gone = (n: number): boolean => n % 40 === 0;
     const numbers = Array.from({ length: KEYS / 40 }, (_, n) => n * 40);
     for (let from = 0; from < numbers.length; from += 10) {

@@ -33,7 +33,7 @@ function placeFor(context: TestContext): Place {
   return { folder, keep };
 }
 
-test('a second container is refused while the first lives, and loses it nothing', {
+test('a second container on the directory is refused while the first runs, which loses no data', {
   skip,
   timeout: 120_000,
 }, async (context) => {
@@ -58,7 +58,7 @@ test('a second container is refused while the first lives, and loses it nothing'
   again.socket.destroy();
 });
 
-test('a container that was paused until another took its directory answers nothing more', {
+test('a paused container stops answering once another has taken over its directory', {
   skip,
   timeout: 120_000,
 }, async (context) => {

@@ -18,7 +18,7 @@ function timersOf(port: number): string[] {
   return rows.filter(([, from, , state]) => from === local && state === '01').map((row) => String(row[5]).slice(0, 2));
 }
 
-test('silent clients are probed; SIGHUP, which may come twice, is a clean stop', {
+test('idle connections get keepalive probes, and SIGHUP stops the node cleanly even if sent twice', {
   skip: torcOnly,
   timeout: 300_000,
 }, async () => {

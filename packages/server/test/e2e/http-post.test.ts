@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
-test('lines that a web page posts are no commands', { timeout: 240_000 }, async () => {
+test('the body of an HTTP POST to the RESP port is not run as commands', { timeout: 240_000 }, async () => {
   await using node = await TorcProcess.start();
   using client = await RawClient.connect(node.port);
   await client.command('SET', 'precious', '1');

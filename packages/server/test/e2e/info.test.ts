@@ -29,12 +29,12 @@ describe('INFO', () => {
     assert.equal(Number(info.get('tcp_port')), torc.port);
   });
 
-  test('process_id is the process', { skip: torcOnly }, async () => {
+  test('process_id is the pid of the node', { skip: torcOnly }, async () => {
     using client = await RawClient.connect(torc.port);
     assert.equal(await infoNumber(client, 'process_id'), torc.pid);
   });
 
-  test('connected_clients follows connections', async () => {
+  test('connected_clients tracks the open connections', async () => {
     using watcher = await RawClient.connect(torc.port);
     const clients = (): Promise<number> => infoNumber(watcher, 'connected_clients');
     const base = await untilNumber('other connections are gone', 60_000, clients, (count) => count === 1);
@@ -52,7 +52,7 @@ describe('INFO', () => {
     assert.match((await infoOf(client)).get('db0') ?? '', /^keys=2,expires=\d+/);
   });
 
-  test('the peak of memory is kept, and changes are counted since the last SAVE', async () => {
+  test('the memory peak is retained, and changes are counted since the last SAVE', async () => {
     using client = await RawClient.connect(torc.port);
     const changes = (): Promise<number> => infoNumber(client, 'rdb_changes_since_last_save');
     const usedBytes = await infoNumber(client, 'used_memory');
@@ -68,14 +68,14 @@ describe('INFO', () => {
     assert.match(info.get('used_memory_peak_human') ?? '', /^\d+\.\d\d[KMG]$/);
   });
 
-  test('CONFIG SET takes a value that holds anyway, and no other', { skip: torcOnly }, async () => {
+  test('CONFIG SET of a fixed setting accepts only its current value', { skip: torcOnly }, async () => {
     using client = await RawClient.connect(torc.port);
     assert.equal(await client.command('CONFIG', 'SET', 'save', '', 'appendonly', 'YES', 'maxmemory', '0'), 'OK');
     assert.match(await say(client, 'CONFIG SET save 900'), /^-ERR .*'save'.* only ""/);
     assert.match(await say(client, 'CONFIG SET appendonly no'), /^-ERR .* only "yes"/);
   });
 
-  test('one section can be asked for', async () => {
+  test('a single section can be requested', async () => {
     using client = await RawClient.connect(torc.port);
     const info = await infoOf(client, 'server');
     assert.equal(info.get('redis_version'), '7.0.15');

@@ -27,7 +27,7 @@ describe('ioredis', () => {
     await torc.remove();
   });
 
-  test('set, get, del, exists, ttl', async () => {
+  test('SET, GET, DEL, EXISTS and TTL work', async () => {
     const redis = await client({ connectionName: 'the-tests' });
     assert.equal(await redis.get('io:a'), null);
     assert.equal(await redis.set('io:a', '1'), 'OK');
@@ -42,7 +42,7 @@ describe('ioredis', () => {
     assert.equal(await redis.client('GETNAME'), 'the-tests');
   });
 
-  test('a pipeline answers in order, an error in its place', async () => {
+  test('a pipeline is answered in order, with an error at the position of its command', async () => {
     const redis = await client();
     const pipeline = redis.pipeline();
     for (let n = 0; n < 500; n++) pipeline.set(`io:p:${n}`, `v${n}`).get(`io:p:${n}`);
@@ -58,14 +58,14 @@ describe('ioredis', () => {
     assert.deepEqual(results[1001], [null, 2]);
   });
 
-  test('auto-pipelining: thousands of single calls', async () => {
+  test('auto-pipelining answers thousands of single calls', async () => {
     const redis = await client({ enableAutoPipelining: true });
     const names = Array.from({ length: 3000 }, (_, n) => `io:auto:${n}`);
     assert.ok((await Promise.all(names.map((name) => redis.set(name, name)))).every((reply) => reply === 'OK'));
     assert.deepEqual(await Promise.all(names.map((name) => redis.get(name))), names);
   });
 
-  test('buffers: any bytes as key and as value, up to 1 MiB', async () => {
+  test('keys and values may be arbitrary bytes, up to 1 MiB', async () => {
     const redis = await client();
     const everyByte = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
     await redis.set(everyByte, everyByte);
@@ -79,14 +79,14 @@ describe('ioredis', () => {
     assert.equal(await redis.get('io:empty'), '');
   });
 
-  test('a database of its own with `db`', async () => {
+  test('the option `db` selects a separate database', async () => {
     const [zero, two] = await Promise.all([client(), client({ db: 2 })]);
     await two.set('io:db', 'two');
     assert.equal(await zero.get('io:db'), null);
     assert.equal(await two.get('io:db'), 'two');
   });
 
-  test('many connections at once', async () => {
+  test('many concurrent connections are served', async () => {
     const many = await Promise.all(Array.from({ length: 200 }, () => client()));
     const replies = await Promise.all(
       many.map(async (redis, n) => {
@@ -101,7 +101,7 @@ describe('ioredis', () => {
     await Promise.all(many.map((redis) => redis.quit()));
   });
 
-  test('reconnects by itself after a restart, and finds its data', async () => {
+  test('reconnects automatically after a restart, and finds its data', async () => {
     await using relay = await Relay.to(() => torc.port);
     const redis = await client({ port: relay.port, retryStrategy: () => 20, maxRetriesPerRequest: null });
     assert.equal(await redis.set('io:restart', 'before'), 'OK');
@@ -114,7 +114,7 @@ describe('ioredis', () => {
     redis.disconnect();
   });
 
-  test('what is not supported is refused with an error that names it', { skip: torcOnly }, async () => {
+  test('an unsupported command gets an error that names it', { skip: torcOnly }, async () => {
     const redis = await client();
     await assert.rejects(redis.call('BGREWRITEAOF'), /bgrewriteaof/i);
     assert.equal(await redis.ping(), 'PONG');

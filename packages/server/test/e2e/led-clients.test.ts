@@ -11,7 +11,7 @@ import { LedRing } from '../support/led-ring.ts';
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `c${i}`);
 
-describe('cluster clients where partitions have leaders', { skip: torcOnly }, () => {
+describe('cluster clients on a ring', { skip: torcOnly }, () => {
   let ring: LedRing;
   /** Counts the commands that the receiving node forwarded to another node. */
   let forwarded = 0;
@@ -26,7 +26,7 @@ describe('cluster clients where partitions have leaders', { skip: torcOnly }, ()
   });
   after(() => ring[Symbol.asyncDispose]());
 
-  test('each slot has one master, which leads it, and the others are replicas', async () => {
+  test('each slot lists its leader as the master, and the other nodes as replicas', async () => {
     const redis = new Redis(ring.port, '127.0.0.1');
     const slots = (await redis.call('cluster', 'slots')) as [number, number, ...[string, number, string][]][];
     let next = 0;
@@ -43,7 +43,7 @@ describe('cluster clients where partitions have leaders', { skip: torcOnly }, ()
     redis.disconnect();
   });
 
-  test('ioredis asks the leaders themselves', async () => {
+  test('ioredis sends commands directly to the leaders', async () => {
     const cluster = new Cluster([{ host: '127.0.0.1', port: ring.port }]);
     await Promise.all(KEYS.map((key) => cluster.set(key, '1')));
     forwarded = 0;
@@ -60,7 +60,7 @@ describe('cluster clients where partitions have leaders', { skip: torcOnly }, ()
   });
 
   for (const useReplicas of [false, true]) {
-    test(`node-redis asks the leaders themselves, useReplicas: ${useReplicas}`, async () => {
+    test(`node-redis sends commands directly to the leaders, useReplicas: ${useReplicas}`, async () => {
       const cluster = createCluster({ rootNodes: [{ socket: { host: '127.0.0.1', port: ring.port } }], useReplicas });
       cluster.on('error', () => undefined);
       await cluster.connect();

@@ -19,7 +19,7 @@ function connect({ port }: TorcProcess): Redis {
   return new Redis(port, { retryStrategy: () => null });
 }
 
-test('a value above a lowered limit can be read, changed and moved, but not grow', { skip: torcOnly }, async () => {
+test('a value above a lowered size limit can be read, changed and moved, but cannot grow', { skip: torcOnly }, async () => {
   await using torc = await TorcProcess.start(...HIGH);
   const value = randomBytes(15 * 1024 * 1024);
   await connect(torc).set('huge', value);
@@ -51,7 +51,7 @@ test('a value above a lowered limit can be read, changed and moved, but not grow
   assert.equal(await client.del('huge'), 1);
 });
 
-test('a member with lower limits takes large values, serves them and leads them', { skip: torcOnly }, async () => {
+test('a member with lower size limits replicates and serves large values, also as leader', { skip: torcOnly }, async () => {
   await using ring = await TorcRing.start(3, undefined, ...HIGH);
   const [first, second, third] = ring.nodes as [TorcProcess, TorcProcess, TorcProcess];
   await third.stop();

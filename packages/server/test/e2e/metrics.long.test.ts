@@ -24,12 +24,12 @@ async function line(torc: TorcProcess, event: string, from: number = 0): Promise
   });
 }
 
-describe('a node that is alone', { skip: torcOnly }, () => {
+describe('monitoring a standalone node', { skip: torcOnly }, () => {
   let torc: TorcProcess;
   before(async () => (torc = await TorcProcess.start('--metrics-port', '0')));
   after(() => torc.remove());
 
-  test('its first error of each kind sets off the alert', { skip: promtoolMissing }, async () => {
+  test('the first error of each kind fires its alert', { skip: promtoolMissing }, async () => {
     const silent = silentRises(await scrape(torc), [
       { alert: 'TorcDiskFull', series: 'torc_errors_total{code="DISKFULL"}' },
       { alert: 'TorcDiskFull', series: 'torc_batches_refused_total' },
@@ -39,14 +39,14 @@ describe('a node that is alone', { skip: torcOnly }, () => {
     assert.deepEqual(silent, []);
   });
 
-  test('jobs of every kind are counted before the first', async () => {
+  test('the counters of every job kind are exported before the first job', async () => {
     const page = await scrape(torc);
     const failed = (kind: string): number | undefined =>
       valueOf(page, `torc_jobs_total{kind="${kind}",outcome="failed"}`);
     assert.deepEqual(['flush', 'compact', 'scrub', 'remove'].map(failed), [0, 0, 0, 0]);
   });
 
-  test('shows what INFO shows, and counts commands by name', async () => {
+  test('metrics agree with INFO, and count commands by name', async () => {
     using client = await RawClient.connect(torc.port);
     for (let i = 0; i < 20; i += 1) await client.command('SET', `secret-key-${i}`, 'secret-value');
     await client.command('GET', 'secret-key-1');
@@ -69,11 +69,11 @@ describe('a node that is alone', { skip: torcOnly }, () => {
     assert.doesNotMatch(page, /torc_ring_/);
   });
 
-  test('promtool takes the page', { skip: promtoolMissing }, async () => {
+  test('promtool accepts the metrics page', { skip: promtoolMissing }, async () => {
     assert.equal(promtool(['check', 'metrics'], await scrape(torc)), '');
   });
 
-  test('is alive and ready, and takes nothing in', async () => {
+  test('the health checks succeed, and other methods and paths are rejected', async () => {
     assert.deepEqual(await askMetricsServer(torc, '/health'), { status: 200, text: 'alive\n' });
     assert.deepEqual(await askMetricsServer(torc, '/ready'), { status: 200, text: 'ready\n' });
     assert.deepEqual(await askMetricsServer(torc, '/caught-up'), { status: 200, text: 'caught up\n' });
@@ -82,7 +82,7 @@ describe('a node that is alone', { skip: torcOnly }, () => {
     assert.equal((await askMetricsServer(torc, '/other')).status, 404);
   });
 
-  test('a port that is taken stops the start, and the text names the flag', async () => {
+  test('startup fails if the metrics port is in use, and the error names the flag', async () => {
     const taken = /^torc metrics http:\/\/127\.0\.0\.1:(\d+)/m.exec(torc.output)?.[1] ?? '';
     await assert.rejects(
       TorcProcess.start('--metrics-port', taken),
@@ -90,7 +90,7 @@ describe('a node that is alone', { skip: torcOnly }, () => {
     );
   });
 
-  test('its log tells its life, and nothing of keys and values', async () => {
+  test('the log records start, stop and recovery, but no keys or values', async () => {
     const fields = 'level time event host port metricsPort tookMs msg';
     assert.equal(Object.keys(await line(torc, 'ready')).join(' '), fields);
     assert.equal((await line(torc, 'starting'))['processId'], torc.pid);
@@ -104,12 +104,12 @@ describe('a node that is alone', { skip: torcOnly }, () => {
   });
 });
 
-describe('a member of a ring', { skip: torcOnly }, () => {
+describe('monitoring a ring member', { skip: torcOnly }, () => {
   let ring: TorcRing;
   before(async () => (ring = await TorcRing.start(2, undefined, '--metrics-port', '0')));
   after(() => ring[Symbol.asyncDispose]());
 
-  test('requests of every outcome are counted before the first', async () => {
+  test('the counters of every request outcome are exported before the first request', async () => {
     const page = await scrape(ring.node(1));
     for (const end of ['write",outcome="unavailable', 'write",outcome="unknown', 'read",outcome="timed-out']) {
       assert.equal(valueOf(page, `torc_ring_requests_total{request="${end}"}`), 0, end);
@@ -118,7 +118,7 @@ describe('a member of a ring', { skip: torcOnly }, () => {
     assert.notEqual(valueOf(page, 'torc_ring_exchanges_total{outcome="aborted"}'), undefined);
   });
 
-  test('shows the others, and where requests went; promtool takes the page', async (t) => {
+  test('metrics show the peers and the forwarded requests, and promtool accepts them', async (t) => {
     // Wait until leadership is balanced, because a command that overlaps a leadership transfer is counted by both
     // leaders.
     await ring.balanced();
@@ -144,7 +144,7 @@ describe('a member of a ring', { skip: torcOnly }, () => {
     else t.skip(promtoolMissing);
   });
 
-  test('tells of one that is lost and comes back, and stays ready meanwhile', async () => {
+  test('the loss and return of a peer are logged, and the node stays ready meanwhile', async () => {
     const [first, second] = [ring.node(1), ring.node(2)];
     assert.deepEqual((await line(first, 'joined'))['members'], 2);
     await second.kill();

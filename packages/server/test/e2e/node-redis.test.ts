@@ -29,7 +29,7 @@ describe('node-redis', () => {
   });
 
   for (const RESP of [2, 3] as const) {
-    test(`RESP${RESP}: set and get with EX, PX, NX, XX`, async () => {
+    test(`RESP${RESP}: SET and GET work with EX, PX, NX and XX`, async () => {
       const redis = await client({ RESP, name: `tests-${RESP}` });
       const key = `nr:${RESP}`;
       assert.equal(await redis.get(key), null);
@@ -50,7 +50,7 @@ describe('node-redis', () => {
       await redis.close();
     });
 
-    test(`RESP${RESP}: bytes and long pipelines`, async () => {
+    test(`RESP${RESP}: binary values and long pipelines work`, async () => {
       const redis = await client({ RESP });
       const binary = redis.withTypeMapping({ [RESP_TYPES.BLOB_STRING]: Buffer });
       const everyByte = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
@@ -74,14 +74,14 @@ describe('node-redis', () => {
     });
   }
 
-  test('a database of its own with `database`', async () => {
+  test('the option `database` selects a separate database', async () => {
     const [zero, three] = await Promise.all([client(), client({ database: 3 })]);
     await three.set('nr:db', 'three');
     assert.equal(await zero.get('nr:db'), null);
     assert.equal(await three.get('nr:db'), 'three');
   });
 
-  test('reconnects by itself after a restart, and finds its data', async () => {
+  test('reconnects automatically after a restart, and finds its data', async () => {
     await using relay = await Relay.to(() => torc.port);
     const redis = await client({ port: relay.port });
     assert.equal(await redis.set('nr:restart', 'before'), 'OK');

@@ -11,7 +11,7 @@ const skip = againstRedis
   ? 'a promise of Torc'
   : process.platform !== 'linux' && 'the limit is read where Linux tells it';
 
-test('more clients than files', { skip, timeout: 300_000 }, async () => {
+test('clients beyond the open-file limit are refused, and the node can still write', { skip, timeout: 300_000 }, async () => {
   const node = await TorcProcess.startLimited(LIMIT, '--memtable', '1mb', '--memory', '64mb');
   after(() => node.remove());
   await node.says(/"event":"fewer-clients","allowed":\d+,"wanted":10000,"openFiles":128/);

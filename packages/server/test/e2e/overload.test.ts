@@ -11,7 +11,7 @@ import { until } from '@torc/testkit/until';
 
 const KEYS = 20;
 
-test('under a budget that no pipeline keeps, each counter is the number of its INCRs that were not refused', async () => {
+test('under overload, each counter equals the number of its INCRs that were not rejected', async () => {
   await using ring = await LedRing.start({ latencyBudgetMs: 1 });
   using client = await RawClient.connect(ring.port);
   const counts = Array.from({ length: KEYS }, () => 0);

@@ -13,7 +13,7 @@ describe('the protocol on a socket', () => {
   before(async () => (torc = await TorcProcess.start()));
   after(() => torc.remove());
 
-  test('inline commands: plain, quoted, with spaces around and either line end', async () => {
+  test('inline commands accept quotes, surrounding spaces and either line ending', async () => {
     using client = await RawClient.connect(torc.port);
     assert.equal(await client.send('PING\r\n'), 'PONG');
     assert.equal(await client.send('ping\n'), 'PONG');
@@ -31,7 +31,7 @@ describe('the protocol on a socket', () => {
     assert.equal(await client.command('PING'), 'PONG');
   });
 
-  test('inline and binary commands in one pipeline, answered in order', async () => {
+  test('inline and RESP commands in one pipeline are answered in order', async () => {
     using client = await RawClient.connect(torc.port);
     const replies = await Promise.all([
       client.send('SET mixed 1\r\n'),
@@ -42,7 +42,7 @@ describe('the protocol on a socket', () => {
     assert.deepEqual(replies, ['OK', bytes('1'), 1, null]);
   });
 
-  test('a pipeline of thousands in one write, an error among them, is answered in order', async () => {
+  test('a pipeline of thousands of commands, one of which fails, is answered in order', async () => {
     using client = await RawClient.connect(torc.port);
     const count = 5000;
     const replies: Promise<Reply>[] = [];
@@ -60,7 +60,7 @@ describe('the protocol on a socket', () => {
     }
   });
 
-  test('a command that arrives one byte at a time', async () => {
+  test('a command that arrives one byte at a time is answered', async () => {
     using client = await RawClient.connect(torc.port);
     const command = encode(['SET', 'slow', 'value']);
     for (const byte of command.subarray(0, -1)) {
@@ -70,13 +70,13 @@ describe('the protocol on a socket', () => {
     assert.deepEqual(await client.command('GET', 'slow'), bytes('value'));
   });
 
-  test('names of commands and options in any case', async () => {
+  test('command and option names are case-insensitive', async () => {
     using client = await RawClient.connect(torc.port);
     assert.equal(await client.command('sEt', 'case', 'v', 'eX', '100', 'nX'), 'OK');
     assert.ok(Number(await client.command('tTl', 'case')) > 90);
   });
 
-  test('keys are bytes: __proto__, NUL, invalid UTF-8, nothing, 64 KiB', async () => {
+  test('keys may be any bytes: __proto__, NUL, invalid UTF-8, empty, or 64 KiB long', async () => {
     using client = await RawClient.connect(torc.port);
     const keys = [
       ...['__proto__', 'constructor', 'toString', ''].map((text) => bytes(text)),
@@ -92,7 +92,7 @@ describe('the protocol on a socket', () => {
     for (const key of keys) assert.equal(await client.command('GET', key), null);
   });
 
-  test('RESP3 after HELLO 3, RESP2 again after HELLO 2', async () => {
+  test('HELLO 3 switches to RESP3, and HELLO 2 switches back', async () => {
     using client = await RawClient.connect(torc.port);
     const three = await client.command('HELLO', '3');
     assert.ok(three instanceof Map);
@@ -112,7 +112,7 @@ describe('the protocol on a socket', () => {
     assert.ok(refused instanceof ErrorReply && refused.message.startsWith('NOPROTO '));
   });
 
-  test('CLIENT: a name is kept, ids differ and rise', async () => {
+  test('CLIENT stores a connection name, and client ids increase', async () => {
     using one = await RawClient.connect(torc.port);
     using two = await RawClient.connect(torc.port);
     assert.equal(await one.command('CLIENT', 'SETNAME', 'worker-1'), 'OK');

@@ -15,13 +15,13 @@ describe('redis-cli', { skip: redisCliMissing }, () => {
   before(async () => (torc = await TorcProcess.start()));
   after(() => torc.remove());
 
-  test('PING and ECHO', async () => {
+  test('PING and ECHO reply', async () => {
     assert.equal(await cli('ping'), 'PONG');
     assert.equal(await cli('ping', 'hello'), 'hello');
     assert.equal(await cli('echo', 'two words'), 'two words');
   });
 
-  test('SET, GET, EXISTS, DEL', async () => {
+  test('SET, GET, EXISTS and DEL work', async () => {
     assert.equal(await cli('get', 'cli:a'), '');
     assert.equal(await cli('set', 'cli:a', '1'), 'OK');
     assert.equal(await cli('get', 'cli:a'), '1');
@@ -33,7 +33,7 @@ describe('redis-cli', { skip: redisCliMissing }, () => {
     assert.equal(await cli('--no-raw', 'get', 'cli:a'), '(nil)');
   });
 
-  test('TTL and PTTL: what is left, -1 without an expiry, -2 without a key', async () => {
+  test('TTL and PTTL return the remaining time, -1 without an expiry, and -2 without a key', async () => {
     await cli('set', 'cli:ttl', 'v', 'EX', '100');
     assert.match(await cli('ttl', 'cli:ttl'), /^(99|100)$/);
     const left = Number(await cli('pttl', 'cli:ttl'));
@@ -45,7 +45,7 @@ describe('redis-cli', { skip: redisCliMissing }, () => {
     assert.equal(await cli('pttl', 'cli:none'), '-2');
   });
 
-  test('EXAT and PXAT take a point in time', async () => {
+  test('EXAT and PXAT set an absolute expiry time', async () => {
     const inAnHour = Math.floor(Date.now() / 1000) + 3600;
     await cli('set', 'cli:exat', 'v', 'EXAT', String(inAnHour));
     assert.match(await cli('ttl', 'cli:exat'), /^(359\d|3600)$/);
@@ -53,7 +53,7 @@ describe('redis-cli', { skip: redisCliMissing }, () => {
     assert.match(await cli('ttl', 'cli:exat'), /^(459\d|460[01])$/);
   });
 
-  test('PX expires: the key is gone for GET, EXISTS and TTL', async () => {
+  test('a key that has expired through PX is missing for GET, EXISTS and TTL', async () => {
     await cli('set', 'cli:px', 'v', 'PX', '50');
     await until('the key expires', 60_000, async () => ((await cli('get', 'cli:px')) === '' ? true : undefined));
     assert.equal(await cli('exists', 'cli:px'), '0');
@@ -62,7 +62,7 @@ describe('redis-cli', { skip: redisCliMissing }, () => {
     assert.equal(await cli('ttl', 'cli:px'), '-1');
   });
 
-  test('NX and XX', async () => {
+  test('SET NX writes only a missing key, and SET XX only an existing one', async () => {
     assert.equal(await cli('--no-raw', 'set', 'cli:nx', 'v', 'XX'), '(nil)');
     assert.equal(await cli('exists', 'cli:nx'), '0');
     assert.equal(await cli('set', 'cli:nx', '1', 'NX'), 'OK');
@@ -72,7 +72,7 @@ describe('redis-cli', { skip: redisCliMissing }, () => {
     assert.equal(await cli('get', 'cli:nx'), '3');
   });
 
-  test('errors say what is wrong', async () => {
+  test('invalid commands get descriptive errors', async () => {
     assert.match(await cli('set', 'k'), /^ERR wrong number of arguments for 'set' command/);
     assert.match(await cli('set', 'k', 'v', 'NX', 'XX'), /^ERR syntax error/);
     assert.match(await cli('set', 'k', 'v', 'EX', 'soon'), /^ERR value is not an integer or out of range/);
@@ -82,7 +82,7 @@ describe('redis-cli', { skip: redisCliMissing }, () => {
     assert.equal(await cli('exists', 'k'), '0');
   });
 
-  test('-3 speaks RESP3: HELLO answers a map, nil is a null', async () => {
+  test('with -3, HELLO replies with a map, and a missing value is a RESP3 null', async () => {
     const hello = JSON.parse(await cli('--json', 'hello')) as Record<string, unknown>;
     assert.equal(hello['proto'], 3);
     assert.equal(hello['role'], 'master');
@@ -103,7 +103,7 @@ describe('redis-cli', { skip: redisCliMissing }, () => {
     assert.match(await cli('select', 'one'), /^ERR /);
   });
 
-  test('binary values, an empty key and an empty value come back as they were', async () => {
+  test('binary values, an empty key and an empty value are returned unchanged', async () => {
     const { stdout } = await redisCli(torc.port, ['-x', 'set', 'cli:binary'], everyByte);
     assert.equal(stdout.toString(), 'OK\n');
     const got = await redisCli(torc.port, ['get', 'cli:binary']);
@@ -115,7 +115,7 @@ describe('redis-cli', { skip: redisCliMissing }, () => {
     assert.equal(await cli('exists', 'cli:empty'), '1');
   });
 
-  test('commands from a file', async () => {
+  test('commands are read from a file', async () => {
     const { stdout } = await redisCli(torc.port, [], 'set cli:file 1\nget cli:file\ndel cli:file\n');
     assert.equal(stdout.toString(), 'OK\n1\n1\n');
   });
@@ -130,7 +130,7 @@ describe('redis-cli', { skip: redisCliMissing }, () => {
     assert.equal(await cli('get', `cli:pipe:${count - 1}`), `value ${count - 1}`);
   });
 
-  test('COMMAND, COMMAND COUNT, COMMAND INFO and COMMAND DOCS do no harm', async () => {
+  test('COMMAND and its subcommands COUNT, INFO and DOCS succeed', async () => {
     assert.match(await cli('command', 'count'), /^\d+$/);
     assert.match(await cli('command', 'info', 'get'), /get/);
     await cli('command', 'docs', 'get');
@@ -138,7 +138,7 @@ describe('redis-cli', { skip: redisCliMissing }, () => {
     assert.equal(await cli('ping'), 'PONG');
   });
 
-  test('INFO names the process', { skip: torcOnly }, async () => {
+  test('INFO reports the process id', { skip: torcOnly }, async () => {
     const info = await cli('info');
     assert.match(info, /^redis_version:7\.0\.15\r?$/m);
     assert.match(info, new RegExp(`^process_id:${torc.pid}\\r?$`, 'm'));

@@ -39,20 +39,20 @@ class Running {
   }
 }
 
-describe('a ring under other people’s clients', { skip: torcOnly }, () => {
+describe('third-party clients on a ring', { skip: torcOnly }, () => {
   let ring: TorcRing;
   before(async () => (ring = await TorcRing.start(3)));
   after(() => ring[Symbol.asyncDispose]());
 
-  test('redis-py, one connection to one node, RESP2 and RESP3', { skip: noPython }, async () => {
+  test('redis-py works over one connection to one node, in RESP2 and RESP3', { skip: noPython }, async () => {
     await Running.python('single', ring.node(2).port).done();
   });
 
-  test('redis-py finds the replicas by itself', { skip: noPython }, async () => {
+  test('redis-py discovers the replicas', { skip: noPython }, async () => {
     await Running.python('cluster', ring.node(1).port).done();
   });
 
-  test('redis-py goes on when a node is killed, and reads all that was acknowledged', { skip: noPython }, async () => {
+  test('redis-py continues when a node is killed, and reads every acknowledged write', { skip: noPython }, async () => {
     const load = Running.python('killed', ring.node(1).port);
     const wrote = (): number =>
       Number(
@@ -81,7 +81,7 @@ describe('a ring under other people’s clients', { skip: torcOnly }, () => {
     assert.ok(failed.length <= 40, failed.join('\n'));
   });
 
-  test('redis-benchmark reads on when a node is killed, and writes with it dead', { skip: noBenchmark }, async () => {
+  test('redis-benchmark keeps reading when a node is killed, and writes while it is down', { skip: noBenchmark }, async () => {
     const port = String(ring.node(1).port);
     const load = (what: string, requests: number): Running =>
       new Running('redis-benchmark', ...`-p ${port} -t ${what} -n ${requests} -r 2000 -c 20 -P 4`.split(' '));
@@ -103,7 +103,7 @@ describe('a ring under other people’s clients', { skip: torcOnly }, () => {
     await ring.node(2).restart();
   });
 
-  test('redis-benchmark is told of a write whose node died under it', { skip: noBenchmark }, async () => {
+  test('redis-benchmark finishes, or gets a server error, when a node is killed during writes', { skip: noBenchmark }, async () => {
     await level(ring.nodes);
     const port = String(ring.node(1).port);
     const writes = new Running('redis-benchmark', ...`-p ${port} -t set -n 40000 -r 2000 -c 20 -P 4`.split(' '));

@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
-test('a refused client that does not close does not keep the node from stopping', { timeout: 300_000 }, async () => {
+test('a refused client that keeps its socket open does not block shutdown', { timeout: 300_000 }, async () => {
   await using node = await TorcProcess.start('--max-connections', '1');
   const taken = await RawClient.connect(node.port);
   await taken.command('PING');

@@ -35,7 +35,7 @@ describe('restart', () => {
     });
   }
 
-  test('a log that lost its end after SIGTERM is refused with the cure', { skip: torcOnly }, async () => {
+  test('startup rejects a log that was truncated after a clean stop, and suggests --salvage', { skip: torcOnly }, async () => {
     using client = await RawClient.connect(torc.port);
     await client.command('SET', 'first', '1');
     await client.command('SET', 'last', '1');
@@ -56,7 +56,7 @@ describe('restart', () => {
     assert.equal(await again.command('DEL', 'first', 'last'), 2);
   });
 
-  test('SIGTERM under load answers or closes: what was acknowledged is there', async () => {
+  test('SIGTERM under load loses no acknowledged write', async () => {
     using client = await RawClient.connect(torc.port);
     let acknowledged = -1;
     for (let n = 0; n < 2000; n++) {

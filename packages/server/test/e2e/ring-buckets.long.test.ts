@@ -6,7 +6,7 @@ import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 import { joined, TorcRing } from '@torc/testkit/processes/torc-ring';
 
-test('two values written from one context stay in a bucket of siblings, and in no other; a restart changes nothing', {
+test('concurrent writes are kept as siblings only in a siblings database, also after a restart', {
   skip: torcOnly,
 }, async () => {
   await using ring = await TorcRing.start(2, undefined, '--bucket', 'db1:siblings');

@@ -10,7 +10,7 @@ import { until } from '@torc/testkit/until';
 const waitMs = 30_000;
 const AHEAD = 'if (process.argv.includes("n2")) { const now = Date.now; Date.now = () => now() + 5000; }';
 
-test('clocks that differ are told of in the log and in the status', { skip: torcOnly }, async () => {
+test('clock skew between members is reported in the log and in the status', { skip: torcOnly }, async () => {
   process.env['NODE_OPTIONS'] = `--import=data:text/javascript,${encodeURIComponent(AHEAD)}`;
   await using ring = await TorcRing.start(2);
   delete process.env['NODE_OPTIONS'];

@@ -57,13 +57,13 @@ async function startLed(...flags: readonly string[]): Promise<TorcRing> {
   return ring;
 }
 
-describe('commands on a ring of three with leaders', { skip: torcOnly || redisCliMissing }, () => {
+describe('commands on a ring of three', { skip: torcOnly || redisCliMissing }, () => {
   let ring: TorcRing;
   before(async () => (ring = await startLed('--enable-debug-command')));
   after(() => ring[Symbol.asyncDispose]());
 
   for (const number of [1, 2, 3]) {
-    test(`node ${number} answers every command as its example says`, async () => {
+    test(`node ${number} answers every command as in its documented example`, async () => {
       const problems: string[] = [];
       for (const example of EXAMPLES) {
         // A ring rejects SWAPDB, as Redis Cluster does.
@@ -97,7 +97,7 @@ describe('commands on a ring of three with leaders', { skip: torcOnly || redisCl
     }
   });
 
-  test('a scan sees the writes that its node took at level one', async () => {
+  test('a scan sees the level-one writes that its own node accepted', async () => {
     for (const port of ring.ports) {
       using client = await RawClient.connect(port);
       await client.command('TORC.LEVEL', 'read', 'one', 'write', 'one');
@@ -111,7 +111,7 @@ describe('commands on a ring of three with leaders', { skip: torcOnly || redisCl
     }
   });
 
-  test('followers answer reads behind READONLY and at level one, and soon have what was written', async () => {
+  test('after READONLY or at level one, reads on any node soon return a new write', async () => {
     for (const port of ring.ports) {
       const [writer, reader] = [clientOf(ring.node(1).port), clientOf(port)];
       for (const how of ['readonly', 'torc.level read one']) {
@@ -131,12 +131,12 @@ describe('commands on a ring of three with leaders', { skip: torcOnly || redisCl
   });
 });
 
-describe('a ring that answers as Redis Cluster does', { skip: torcOnly || redisCliMissing }, () => {
+describe('a ring with --key-scope node and --multi-over-slots refuse', { skip: torcOnly || redisCliMissing }, () => {
   let ring: TorcRing;
   before(async () => (ring = await startLed('--key-scope', 'node', '--multi-over-slots', 'refuse')));
   after(() => ring[Symbol.asyncDispose]());
 
-  test('each node counts and shows the keys that it leads: together they are all', async () => {
+  test('each node counts and lists only the keys that it leads, and the nodes together cover all', async () => {
     const shown: string[] = [];
     for (const port of ring.ports) {
       const client = clientOf(port);
@@ -158,7 +158,7 @@ describe('a ring that answers as Redis Cluster does', { skip: torcOnly || redisC
     assert.equal(new Set(shown).size, KEYS);
   });
 
-  test('a MULTI over several slots is refused, whole', async () => {
+  test('a MULTI over several slots is rejected as a whole', async () => {
     const client = clientOf(ring.node(2).port);
     await assert.rejects(client.multi().set('k0', 'changed').set('k1', 'changed').exec(), /CROSSSLOT/);
     assert.equal(await client.get('k0'), '1');

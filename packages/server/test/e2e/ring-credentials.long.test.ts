@@ -37,7 +37,7 @@ async function whileCounting({ port }: TorcProcess, work: () => Promise<void>): 
   await Promise.all([count(), work().finally(() => (state.isDone = true))]);
 }
 
-test('from nothing to a secret, another secret, certificates and another authority', { skip: torcOnly }, async () => {
+test('a ring moves from no credentials to a secret, a new secret, certificates and a new CA', { skip: torcOnly }, async () => {
   using authority = await TestAuthority.make();
   using next = await TestAuthority.make();
   await using ring = await TorcRing.start(3);
@@ -92,7 +92,7 @@ test('from nothing to a secret, another secret, certificates and another authori
   await restart(2, tls(2));
 });
 
-test('nodes found a ring over their peer ports, with passwords and TLS for clients', { skip: torcOnly }, async () => {
+test('nodes bootstrap a ring over their peer ports while clients need passwords and TLS', { skip: torcOnly }, async () => {
   using authority = await TestAuthority.make();
   const [one = 0, two = 0, three = 0, peerPort = 0] = await freePorts(4);
   const passwordFile = join(authority.folder, 'password');
@@ -133,7 +133,7 @@ test('nodes found a ring over their peer ports, with passwords and TLS for clien
   await until('it is named', LIMIT_MS, async () => (await portsFor(plain)).includes(`${three}`) || undefined);
 });
 
-test('a password alone does not keep nodes on loopback from joining', { skip: torcOnly }, async () => {
+test('a client password alone does not prevent nodes on loopback from joining', { skip: torcOnly }, async () => {
   using authority = await TestAuthority.make();
   const [one = 0, two = 0] = await freePorts(2);
   const password = ['--requirepass-file', authority.caFile];

@@ -40,7 +40,7 @@ describe('three data centres', { skip: torcOnly || redisCliMissing }, () => {
     for (let n = 0; n < KEYS; n += 1) assert.equal(await ask('get', `${name}:${n}`), value, `${name}:${n}`);
   }
 
-  test('what every one acknowledged is read in each from its own copy', async () => {
+  test('a write at each_quorum is readable from the local replica of every data centre', async () => {
     await at(1, 'local_one', 'each_quorum', async (ask) => {
       await setAll(ask, 'each', 'v');
       const put = await ask('torc.put', 'each:0', 'v');
@@ -55,7 +55,7 @@ describe('three data centres', { skip: torcOnly || redisCliMissing }, () => {
     }
   });
 
-  test('with one killed the others write and read by themselves, and what needs all three is refused', async () => {
+  test('with one data centre down, local levels and quorum work, and each_quorum writes are rejected', async () => {
     await Promise.all(WEST.map((number) => ring.node(number).kill()));
     for (const number of [1, 2, 3, 4]) await ring.sees(number, 4);
     await at(1, 'local_quorum', 'local_quorum', async (ask) => {
@@ -78,7 +78,7 @@ describe('three data centres', { skip: torcOnly || redisCliMissing }, () => {
     await at(1, 'quorum', 'quorum', async (ask) => assert.equal(await ask('get', 'each:0'), 'v'));
   });
 
-  test('when it is back it has what was written meanwhile, and all three acknowledge again', async () => {
+  test('a data centre that returns catches up, and each_quorum writes succeed again', async () => {
     await Promise.all(WEST.map((number) => ring.node(number).restart()));
     for (const number of [1, 2, 3, 4, 5, 6]) await ring.sees(number, 6);
     await ring.balanced();

@@ -38,7 +38,7 @@ function found({ port }: TorcProcess): Promise<[string, string | undefined][]> {
   });
 }
 
-describe('a ring that ran without leaders', { skip: torcOnly }, () => {
+describe('data from a release without leaders', { skip: torcOnly }, () => {
   const nodes: TorcProcess[] = [];
   let list = '';
   let ports: number[] = [];
@@ -59,7 +59,7 @@ describe('a ring that ran without leaders', { skip: torcOnly }, () => {
     await Promise.all(nodes.map((node) => node.remove()));
   });
 
-  test('a node among nodes of that release waits, and says so to clients and in its log', async (context) => {
+  test('a node whose peers run that release waits, and reports why to clients and in its log', async (context) => {
     await using node = await start(3);
     using client = await RawClient.connect(node.port);
     const clusterId =
@@ -84,7 +84,7 @@ describe('a ring that ran without leaders', { skip: torcOnly }, () => {
     assert.doesNotMatch(node.output, /^torc joined/m);
   });
 
-  test('two replicas that both lack something have everything together, and a third one changes nothing', async () => {
+  test('two incomplete replicas merge to the complete data, and the third changes nothing', async () => {
     const [second, third] = await Promise.all([start(2), start(3)]);
     await Promise.all([second.ready(), third.ready()]);
     assert.deepEqual(await found(second), KEYS);

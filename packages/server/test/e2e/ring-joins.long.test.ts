@@ -34,7 +34,7 @@ function joins(port: number, asked: number, ...flags: readonly string[]): string
   return ['--port', String(port), '--join', `127.0.0.1:${asked}`, ...flags];
 }
 
-describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissing }, () => {
+describe('a ring formed with --join', { skip: torcOnly || redisCliMissing }, () => {
   const started: TorcProcess[] = [];
   /** Nodes n1 to n4, which the first test starts. */
   let members: readonly [TorcProcess, TorcProcess, TorcProcess, TorcProcess];
@@ -46,7 +46,7 @@ describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissi
     return node;
   }
 
-  test('forms once all are there, whoever dies meanwhile', async () => {
+  test('forms once all nodes have started, even if some are killed meanwhile', async () => {
     const [one = 0, two = 0, three = 0, late = 0] = await freePorts(4);
     // Start the nodes in reverse order, so that each one's join address is not listening yet.
     const third = await begin(...joins(three, two, '--node', 'n3', '--rack', 'r3'));
@@ -83,7 +83,7 @@ describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissi
     await rm(folder, { recursive: true });
   });
 
-  test('a member comes back by what its directory knows, or from any other member with a new disk', async () => {
+  test('a member rejoins from its stored member list, or through another member after losing its disk', async () => {
     const [founder, second, third, fourth] = members;
     // The third node's join address is that of the second, which is still down when the third restarts.
     await Promise.all([founder.kill(), second.kill(), third.kill()]);
@@ -102,7 +102,7 @@ describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissi
     assert.equal(await cliLine(port, 'torc.get', 'a', 'level', 'all').then((text) => text.split('\n')[1]), '1');
   });
 
-  test('a founder with a new disk founds no second cluster beside the one that is there', async () => {
+  test('a bootstrap node that lost its disk refuses to create a second cluster', async () => {
     const [founder, second] = members;
     const { folder, port } = founder;
     await founder.kill();
@@ -115,7 +115,7 @@ describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissi
     assert.equal(await cliLine(port, 'get', 'a'), '1');
   });
 
-  test('a node that waits stops when it is told to, and leaves a directory of nobody', async () => {
+  test('a node that waits to join stops cleanly, and a standalone directory cannot join', async () => {
     const [port = 0, nobody = 0] = await freePorts(2);
     const node = await begin(...joins(port, nobody));
     await node.says(/nothing is listening on/);

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
-test('a pipeline of large reads over a quiet ring is answered to its end', { timeout: 300_000 }, async () => {
+test('a pipeline of large reads on an idle ring is answered completely', { timeout: 300_000 }, async () => {
   await using ring = await TorcRing.start(3);
   for (const [bytes, reads] of [
     [900_000, 30],

@@ -22,7 +22,7 @@ async function led(client: RawClient): Promise<void> {
   });
 }
 
-describe('a ring whose partitions have leaders', { skip: torcOnly }, () => {
+describe('a ring whose nodes die and restart', { skip: torcOnly }, () => {
   let ring: TorcRing;
   before(async () => {
     ring = await TorcRing.start(3);
@@ -31,7 +31,7 @@ describe('a ring whose partitions have leaders', { skip: torcOnly }, () => {
     await ring[Symbol.asyncDispose]();
   });
 
-  test('a read that no lease covers has one reply, and the right one', async () => {
+  test("a read after the leader's lease has expired gets exactly one correct reply", async () => {
     for (const port of ring.ports) {
       using client = await RawClient.connect(port);
       await led(client);
@@ -47,7 +47,7 @@ describe('a ring whose partitions have leaders', { skip: torcOnly }, () => {
     }
   });
 
-  test('nodes die while clients count, and come back: no increment is lost or doubled', async () => {
+  test('no increment is lost or applied twice while nodes die and return', async () => {
     using client = await RawClient.connect(ring.node(1).port);
     await led(client);
     const acknowledged = new Array<number>(KEYS).fill(0);
@@ -81,7 +81,7 @@ describe('a ring whose partitions have leaders', { skip: torcOnly }, () => {
     }
   });
 
-  test('a rolling restart fails no request on the nodes that stay', async () => {
+  test('a rolling restart fails no request on the nodes that are running', async () => {
     const keys = Array.from({ length: 40 }, (_, n) => `rolling-${n}`).sort();
     let rounds = 0;
     for (const [at, node] of ring.nodes.entries()) {
@@ -112,7 +112,7 @@ describe('a ring whose partitions have leaders', { skip: torcOnly }, () => {
     }
   });
 
-  test('without a majority the copy that is left answers scans, except at strict', async () => {
+  test('without a majority the surviving replica answers scans, except at level strict', async () => {
     using client = await RawClient.connect(ring.node(1).port);
     await client.command('SELECT', '7');
     await client.command('TORC.LEVEL', 'write', 'all');

@@ -25,7 +25,7 @@ async function eventually(client: RawClient, line: string, reply: string): Promi
   await until(`${line} answers ${reply}`, LIMIT_MS, async () => (await ask(client, line)) === reply || undefined);
 }
 
-test('a write at level one is seen at once through its node, also by a leader', { skip: torcOnly }, async () => {
+test('a write at level one is immediately visible through the same node, also to INCR', { skip: torcOnly }, async () => {
   await using ring = await TorcRing.start(3);
   for (const port of ring.ports) {
     using client = await RawClient.connect(port);
@@ -46,7 +46,7 @@ test('a write at level one is seen at once through its node, also by a leader', 
   }
 });
 
-test('the last node serves plain commands, and they outlive its crash', { skip: torcOnly }, async () => {
+test('without a majority the last node accepts blind writes, which survive its crash', { skip: torcOnly }, async () => {
   await using ring = await TorcRing.start(3);
   using client = await RawClient.connect(ring.node(1).port);
   await expect(client, ['TORC.LEVEL WRITE all', 'read,quorum,write,all'], ['MSET kept 1 gone 2 changed 3', 'OK']);
@@ -87,7 +87,7 @@ test('the last node serves plain commands, and they outlive its crash', { skip: 
   assert.ok(Number(await ask(other, 'TTL timed')) > 0);
 });
 
-test('--without-majority refuse leaves level one alone to the last node', { skip: torcOnly }, async () => {
+test('with --without-majority refuse, the last node serves only level one', { skip: torcOnly }, async () => {
   await using ring = await TorcRing.start(3, () => '', '--without-majority', 'refuse');
   using client = await RawClient.connect(ring.node(1).port);
   await Promise.all([2, 3].map((number) => ring.node(number).kill()));

@@ -10,7 +10,7 @@ import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { say } from '@torc/testkit/clients/user-talk';
 
-test('the first member of a new ring waits for the slower ones', { skip: torcOnly, timeout: 300_000 }, async () => {
+test('the first member of a new ring reports ready only after the others have started', { skip: torcOnly, timeout: 300_000 }, async () => {
   const first = await freeRow(2);
   const list = `n1=127.0.0.1:${first + 10_000},n2=127.0.0.1:${first + 10_001}`;
   const begin = (name: string, port: number): Promise<TorcProcess> =>

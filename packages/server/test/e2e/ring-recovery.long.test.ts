@@ -39,7 +39,7 @@ describe('a ring of three', { skip: torcOnly }, () => {
   });
   after(() => ring[Symbol.asyncDispose]());
 
-  test('a node gets SIGTERM while clients of another count: no request fails', async () => {
+  test('no request through another node fails when a node gets SIGTERM', async () => {
     const count = async (key: string): Promise<void> => {
       using client = await RawClient.connect(ring.node(1).port);
       for (let n = 1; ring.node(2).isRunning; n += 1)
@@ -51,7 +51,7 @@ describe('a ring of three', { skip: torcOnly }, () => {
     await level(ring.nodes);
   });
 
-  test('a follower stalls while the others write, and catches up', async () => {
+  test('a follower that stalls during writes catches up', async () => {
     using client = await RawClient.connect(ring.node(1).port);
     await client.command('TORC.LEVEL', 'write', 'strict');
     process.kill(ring.node(3).pid, 'SIGSTOP');
@@ -95,7 +95,7 @@ describe('a ring of three', { skip: torcOnly }, () => {
     await assertHeld(3);
   });
 
-  test('a node with a damaged table answers every key, and is rebuilt', async () => {
+  test('a node with a damaged table still serves every key, and is rebuilt', async () => {
     const { folder } = ring.node(2);
     await ring.node(2).stop();
     for (const name of readdirSync(folder).filter((one) => one.startsWith('table-'))) {

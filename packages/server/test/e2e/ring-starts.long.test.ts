@@ -34,7 +34,7 @@ describe('members of a ring', { skip: torcOnly || redisCliMissing }, () => {
   before(async () => (ring = await TorcRing.start(3)));
   after(() => ring[Symbol.asyncDispose]());
 
-  test('nodes that start together found one cluster, and a second of one name finds its port taken', async () => {
+  test('nodes that start together form one cluster, and a duplicate node fails on its ports', async () => {
     const ids = await Promise.all(ring.ports.map((port) => cliLine(port, 'cluster', 'info')));
     const [one, ...others] = ids.map((info) => /torc_cluster_id:(\S+)/.exec(info)?.[1]);
     assert.match(one ?? '', /^torc-[\da-f]{16}$/);
@@ -47,7 +47,7 @@ describe('members of a ring', { skip: torcOnly || redisCliMissing }, () => {
     });
   });
 
-  test('a directory is not given to anybody else', async () => {
+  test("a member's directory is refused to a standalone node and to another node name", async () => {
     const node = ring.node(3);
     const { folder } = node;
     await cliLine(node.port, 'set', 'a', '1');
@@ -64,7 +64,7 @@ describe('members of a ring', { skip: torcOnly || redisCliMissing }, () => {
     assert.equal(await cliLine(node.port, 'get', 'a'), '1');
   });
 
-  test('the directory of a node that was alone is not made a member, and a new one needs --bootstrap', async () => {
+  test('a standalone directory cannot start as a member, and an empty one needs --bootstrap', async () => {
     const [peer, resp = 0] = await freePorts(2);
     const list = `n1=127.0.0.1:${peer}/resp=${resp}`;
     const alone = await TorcProcess.start();
@@ -79,7 +79,7 @@ describe('members of a ring', { skip: torcOnly || redisCliMissing }, () => {
     });
   });
 
-  test('a node of another cluster is refused by both, and harms neither', async () => {
+  test('a node of another cluster is refused, and does not affect the ring', async () => {
     const [peer, resp = 0] = await freePorts(2);
     // The foreign node's peer list names this ring's first node as its second member.
     const [first = ''] = ring.list.split(',');
@@ -92,7 +92,7 @@ describe('members of a ring', { skip: torcOnly || redisCliMissing }, () => {
     assert.equal(await cliLine(ring.node(1).port, 'get', 'a'), '1');
   });
 
-  test('a stop does not wait for a peer that hangs, and requests go on without it', async () => {
+  test('a hung peer blocks neither requests nor shutdown', async () => {
     process.kill(ring.node(3).pid, 'SIGSTOP');
     try {
       await ring.sees(1, 2);
@@ -108,7 +108,7 @@ describe('members of a ring', { skip: torcOnly || redisCliMissing }, () => {
     assert.equal(await cliLine(ring.node(3).port, 'get', 'k7'), '1');
   });
 
-  test('a strict write that too few replicas acknowledge is UNKNOWN under its id, and may be repeated under it', async () => {
+  test('a strict write without enough acknowledgements returns UNKNOWN with its id, and can be retried', async () => {
     const others = [ring.node(2), ring.node(3)];
     using client = await RawClient.connect(ring.node(1).port);
     const put = async (): Promise<string> => textOf(await client.command('torc.put', 'k', 'v', 'id', 'order-7'));
@@ -133,7 +133,7 @@ describe('members of a ring', { skip: torcOnly || redisCliMissing }, () => {
     for (const port of ring.ports) assert.equal(await cliLine(port, 'get', 'k'), 'v');
   });
 
-  test('a node that is killed and started again has a higher boot number, and joins', async () => {
+  test('a node that is killed and restarted rejoins with a higher boot number', async () => {
     await ring.node(3).kill();
     await ring.failedOver();
     assert.equal(await cliLine(ring.node(1).port, 'set', 'late', '1'), 'OK');

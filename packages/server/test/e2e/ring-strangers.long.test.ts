@@ -32,7 +32,7 @@ interface Status {
   };
 }
 
-describe('strangers to a ring', { skip: torcOnly || redisCliMissing }, () => {
+describe('nodes that a ring must not trust', { skip: torcOnly || redisCliMissing }, () => {
   let ring: TorcRing;
   let copy: string;
   before(async () => {
@@ -53,7 +53,7 @@ describe('strangers to a ring', { skip: torcOnly || redisCliMissing }, () => {
     for (let n = 0; n < KEYS; n += 1) assert.equal(textOf(await client.command('set', `k${n}`, value)), 'OK');
   }
 
-  test('a node of another version of the protocol is told so, and harms nobody', async () => {
+  test('a peer with another protocol version is rejected with that reason, and the ring keeps working', async () => {
     const { clusterId } = await status(1);
     const peerPort = Number(/^n1=[^:]+:(\d+)/.exec(ring.list)?.[1]);
     const identity = { clusterId, node: 'n2', boot: 99, formatNumber: 1, features: [] };
@@ -71,7 +71,7 @@ describe('strangers to a ring', { skip: torcOnly || redisCliMissing }, () => {
     assert.equal(await cliLine(ring.node(1).port, 'get', 'a'), '1');
   });
 
-  test('a restored copy of a directory does not vote before it has everything again', async () => {
+  test('a node restored from an old copy of its directory does not vote until it has caught up', async () => {
     const node = ring.node(3);
     await setAll('old');
     await node.stop();
@@ -101,7 +101,7 @@ describe('strangers to a ring', { skip: torcOnly || redisCliMissing }, () => {
     await Promise.all(ring.nodes.map((each) => joined(each)));
   });
 
-  test('a copy beside its original finds its place taken, and another place does not help it', async () => {
+  test('a copy of a running member is refused, on the same ports or on others', async () => {
     const { port, pid } = ring.node(3);
     const start = (list: string, at: number): Promise<string> =>
       refusedStart(copy, '--node', 'n3', '--peers', list, '--port', String(at));

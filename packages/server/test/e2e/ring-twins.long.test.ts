@@ -15,7 +15,7 @@ import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { joined, level, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
-test('a paused member stops and says why when a copy has taken its place', { skip: torcOnly }, async (t) => {
+test('a paused member stops with an explanation when a copy has taken over its identity', { skip: torcOnly }, async (t) => {
   await using ring = await TorcRing.start(3);
   await level(ring.nodes);
   const original = ring.node(3);

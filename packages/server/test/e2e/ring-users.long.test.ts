@@ -31,12 +31,12 @@ describe('a ring of three with a password', { skip: torcOnly }, () => {
   const everywhere = (login: string): Promise<boolean[]> =>
     Promise.all(ring.ports.map((port) => canLogIn(port, login)));
 
-  test('a new user can log in at every node as soon as the change is answered', async () => {
+  test('a new user can log in at every node as soon as the change is acknowledged', async () => {
     assert.equal(await asAdmin(1, 'ACL SETUSER app on >one ~app:* +@all -@admin'), 'OK');
     assert.deepEqual(await everywhere('app one'), [true, true, true]);
   });
 
-  test('rights hold for keys that other nodes lead, for transactions and for walks over the ring', async () => {
+  test('permissions apply to forwarded commands, transactions and ring-wide scans', async () => {
     const pairs = KEYS.map((key) => `${key} 1 other:${key} 1`).join(' ');
     await until('leaders', LIMIT_MS, async () => (await asAdmin(1, `MSET ${pairs}`)) === 'OK' || undefined);
     using app = await loggedIn(ring.node(2).port, 'app one');
@@ -53,7 +53,7 @@ describe('a ring of three with a password', { skip: torcOnly }, () => {
     assert.equal(await say(app, 'GET app:0'), '1');
   });
 
-  test('a deleted user loses its connections at every node, and hears of its own deletion', async () => {
+  test('a user who deletes itself gets the reply, and is disconnected at every node', async () => {
     await asAdmin(1, 'ACL SETUSER brief on >b ~* +@all');
     using here = await loggedIn(ring.node(1).port, 'brief b');
     using there = await loggedIn(ring.node(2).port, 'brief b');
@@ -61,7 +61,7 @@ describe('a ring of three with a password', { skip: torcOnly }, () => {
     await Promise.all([here.closed, there.closed]);
   });
 
-  test('a node that was down has the changes before it serves', async () => {
+  test('a node that was down receives the user changes before it serves clients', async () => {
     await asAdmin(1, 'ACL SETUSER gone on >g');
     await ring.node(3).kill();
     await asAdmin(1, 'ACL DELUSER gone');
@@ -72,7 +72,7 @@ describe('a ring of three with a password', { skip: torcOnly }, () => {
     assert.deepEqual([await everywhere('app one'), await everywhere('gone g')].flat(), Array(6).fill(false));
   });
 
-  test('a node without its peers checks passwords, and its changes reach them later', async () => {
+  test('an isolated node still checks passwords, and its user changes reach its peers later', async () => {
     await Promise.all(ring.nodes.map((node) => node.kill()));
     await ring.node(3).beginAgain();
     await ring.node(3).listening();

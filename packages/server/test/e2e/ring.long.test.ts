@@ -48,7 +48,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     await ring[Symbol.asyncDispose]();
   });
 
-  test('a key set through one is read, judged and deleted through the others', async () => {
+  test('a key set through one node is read, inspected and deleted through the others', async () => {
     const [one, two, three] = ring.ports.map(single) as [Redis, Redis, Redis];
     for (let n = 0; n < 60; n += 1) assert.equal(await one.set(`k${n}`, `v${n}`), 'OK');
     for (let n = 0; n < 60; n += 1) assert.equal(await (n % 2 === 0 ? two : three).get(`k${n}`), `v${n}`);
@@ -63,7 +63,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     assert.ok((await one.wait(1, 100)) >= 1);
   });
 
-  test('bytes are bytes, and databases are apart', async () => {
+  test('keys and values are binary-safe, and databases are separate', async () => {
     const redis = single(ring.node(2).port);
     const every = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
     await redis.set(every, every);
@@ -77,7 +77,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     assert.equal(await redis.get('apart'), null);
   });
 
-  test('a pipeline sees its own writes, and is answered in its order', async () => {
+  test('a pipeline sees its own writes, and is answered in order', async () => {
     const redis = single(ring.node(3).port);
     const pipeline = redis.pipeline();
     const wanted: (string | number | null)[] = [];
@@ -97,7 +97,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     );
   });
 
-  test('a transaction runs on any node, and WAIT counts a majority at least', async () => {
+  test('a transaction runs on any node, and WAIT reports at least a majority', async () => {
     for (const redis of ring.ports.map(single)) {
       assert.deepEqual(await redis.multi().set('inside', '1').incr('inside').exec(), [
         [null, 'OK'],
@@ -123,7 +123,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     }
   });
 
-  test('limits hold at a leader and through a follower', async () => {
+  test('size limits apply at a leader and through a follower', async () => {
     const longest = 'k'.repeat(64 * 1024);
     for (const [n, redis] of ring.ports.map(single).entries()) {
       const value = Buffer.alloc(1024 * 1024, n);
@@ -138,7 +138,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     }
   });
 
-  test('levels are the connection’s, contexts supersede, and writes with one context stand side by side', async () => {
+  test('levels are per connection, concurrent writes become siblings, and a context supersedes them', async () => {
     const redis = single(ring.node(1).port);
     const other = single(ring.node(2).port);
     assert.deepEqual(await redis.call('torc.level', 'read', 'all', 'write', '2'), ['read', 'all', 'write', '2']);
@@ -157,7 +157,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     assert.equal(await redis.get('doc'), 'three');
   });
 
-  test('a write is resolved by its id, and explained at every replica', async () => {
+  test('TORC.RESOLVE finds a write by its id, and TORC.EXPLAIN shows every replica', async () => {
     const redis = single(ring.node(1).port);
     const other = single(ring.node(3).port);
     const put = (await redis.call('torc.put', 'traced', 'one', 'id', 'mine:1', 'level', 'all')) as [
@@ -189,7 +189,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     assert.equal(none.filter((line) => /^seat .*: no record$/.test(line)).length, 3);
   });
 
-  test('keys are counted and walked wherever they live, each once, and slots tell theirs', async () => {
+  test('DBSIZE, KEYS, SCAN and the slot commands cover the keys of all nodes exactly once', async () => {
     const redis = single(ring.node(2).port);
     await redis.select(5);
     const pairs = Array.from({ length: 400 }, (_, n) => [`w${n}`, 'v']).flat();
@@ -214,7 +214,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     assert.notEqual(await redis.dbsize(), 0);
   });
 
-  test('Redis Cluster clients find every slot, and ask its leader', async () => {
+  test('Redis Cluster clients discover every slot, and read and write through its master', async () => {
     const slots = (await single(ring.node(1).port).call('cluster', 'slots')) as [number, number, ...unknown[][]][];
     assert.equal(
       slots.reduce((sum, [from, to]) => sum + to - from + 1, 0),
@@ -245,7 +245,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     cluster.destroy();
   });
 
-  test('node-redis is given no replicas, because it takes a node for one or the other, and reads with useReplicas', async () => {
+  test('CLUSTER SLOTS lists no replicas to node-redis, which still works with useReplicas', async () => {
     const port = ring.node(1).port;
     const redis = single(port);
     for (const name of ['node-redis', 'node-redis(mine)']) {
@@ -261,7 +261,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     cluster.destroy();
   });
 
-  test('node-redis in RESP3, INFO and HELLO', async () => {
+  test('node-redis works in RESP3, and INFO reports a healthy cluster', async () => {
     const redis = createClient({ RESP: 3, socket: { host: '127.0.0.1', port: ring.node(3).port } });
     redis.on('error', () => undefined);
     await redis.connect();
@@ -276,14 +276,14 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     assert.match(await cliLine(ring.node(3).port, 'cluster', 'info'), /cluster_state:ok/);
   });
 
-  test('a client that sends much and closes its side at once gets all its answers', async () => {
+  test('a client that half-closes right after a pipeline gets all its replies', async () => {
     const asked = 'SET half 1\r\nGET half\r\nPING\r\nHELLO 9\r\nGET half\r\n';
     const { answer, ended } = await converse(ring.node(2).port, asked, { halfClose: true });
     assert.equal(ended, 'closed');
     assert.equal(answer, '+OK\r\n$1\r\n1\r\n+PONG\r\n-NOPROTO unsupported protocol version\r\n$1\r\n1\r\n');
   });
 
-  test('CLIENT REPLY takes back what comes from the ring, and nothing else', async () => {
+  test('CLIENT REPLY SKIP and OFF suppress exactly the intended replies of forwarded commands', async () => {
     const asked = [
       'SET quiet 1\r\nCLIENT REPLY SKIP\r\nSET quiet 2\r\nGET quiet\r\n',
       'CLIENT REPLY OFF\r\nSET quiet 3\r\nGET quiet\r\nCLIENT REPLY ON\r\nGET quiet\r\nDBSIZE x\r\n',
@@ -293,7 +293,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     assert.equal(answer, `+OK\r\n$1\r\n2\r\n+OK\r\n$1\r\n3\r\n${wrong}`);
   });
 
-  test('with one node killed everything acknowledged is read, writes go on, and it catches up when it is back', async () => {
+  test('with one node killed, reads and writes continue without loss, and the node catches up later', async () => {
     const [one, , three] = ring.ports.map(single) as [Redis, Redis, Redis];
     const written = new Map<string, string>();
     const unsure: string[] = [];

@@ -24,12 +24,12 @@ async function sendsFirst(port: number): Promise<void> {
   assert.ok(values.every((value) => VALUE.equals(value as Buffer)));
 }
 
-test('a node that is alone answers all of it', { timeout: 120_000 }, async () => {
+test('a standalone node answers a 10 MB pipeline that is sent before any reply is read', { timeout: 120_000 }, async () => {
   await using torc = await TorcProcess.start();
   await sendsFirst(torc.port);
 });
 
-test('so does a node of a ring', { timeout: 240_000 }, async () => {
+test('a ring member answers a 10 MB pipeline that is sent before any reply is read', { timeout: 240_000 }, async () => {
   await using ring = await TorcRing.start(3);
   await sendsFirst(ring.node(1).port);
 });

@@ -13,7 +13,7 @@ import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
-test('SHUTDOWN ends the process in order, with everything that was answered', async () => {
+test('SHUTDOWN exits cleanly, and keeps every acknowledged write', async () => {
   await using torc = await TorcProcess.start();
   using client = await RawClient.connect(torc.port);
   assert.equal(await client.command('MSET', 'a', '1', 'b', '2'), 'OK');
@@ -24,7 +24,7 @@ test('SHUTDOWN ends the process in order, with everything that was answered', as
   assert.equal(textOf(await again.command('MGET', 'a', 'b')), '[1, 2]');
 });
 
-test('SAVE and BGSAVE leave the newest copy, and what is in it is what was answered before', {
+test('SAVE and BGSAVE keep only the newest checkpoint, which has the writes acknowledged before it', {
   skip: torcOnly,
 }, async () => {
   await using torc = await TorcProcess.start();
@@ -58,7 +58,7 @@ test('SAVE and BGSAVE leave the newest copy, and what is in it is what was answe
   assert.match(textOf(await client.command('INFO', 'persistence')), /rdb_last_bgsave_status:ok/);
 });
 
-test('DEBUG is refused, and does what it says where it was asked for', { skip: torcOnly }, async () => {
+test('DEBUG is rejected by default, and works with --enable-debug-command', { skip: torcOnly }, async () => {
   await using plain = await TorcProcess.start();
   using refused = await RawClient.connect(plain.port);
   assert.match(textOf(await refused.command('DEBUG', 'SLEEP', '0')), /^ERR DEBUG command not allowed/);
@@ -75,7 +75,7 @@ test('DEBUG is refused, and does what it says where it was asked for', { skip: t
   assert.ok(performance.now() - before >= 299);
 });
 
-test('what is flushed stays flushed, and what was written during the flush of another bucket stays', async () => {
+test('FLUSHDB survives a crash, as do concurrent writes to another database', async () => {
   await using torc = await TorcProcess.start();
   using client = await RawClient.connect(torc.port);
   using other = await RawClient.connect(torc.port);

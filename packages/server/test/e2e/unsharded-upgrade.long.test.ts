@@ -27,7 +27,7 @@ async function verdictAt(node: TorcProcess): Promise<string | undefined> {
   return (JSON.parse(json) as DatabaseStatus[])[1]?.use?.verdict;
 }
 
-test('commands on all keys work in a mixed ring, whose uses count as unknown', { skip: release.missing }, async () => {
+test('whole-database commands work in a mixed-version ring, which reports multi-slot use as unknown', { skip: release.missing }, async () => {
   await using ring = await TorcRing.startRelease(release.checkout, 3, '--unsharded', '1');
   const [n1, n2, n3] = [ring.node(1), ring.node(2), ring.node(3)];
   const flushing = ['MSET a 1 b 2', 'DBSIZE', 'FLUSHDB', 'MULTI', 'SET c 1', 'DBSIZE', 'EXEC', 'FLUSHDB'];

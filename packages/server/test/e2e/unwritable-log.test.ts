@@ -13,7 +13,7 @@ import { SecretFiles } from '@torc/testkit/clients/user-talk';
 
 const skip = torcOnly || (!existsSync('/dev/full') && 'there is no /dev/full');
 
-test('log lines that find the disk full are dropped and counted', { skip }, async (t) => {
+test('log lines are dropped and counted while the disk is full', { skip }, async (t) => {
   using files = new SecretFiles();
   const { file, args, cwd, ready } = await launchIn(join(files.folder, 'data'), ['--metrics-port', '0']);
   const full = openSync('/dev/full', 'w');

@@ -44,7 +44,7 @@ describe('a node with users', { skip: torcOnly }, () => {
     assert.equal(await say(admin, 'DBSIZE'), '3');
   });
 
-  test('a user of some databases reaches no other, by any command', async () => {
+  test('a user limited to some databases cannot reach the others with any command', async () => {
     using client = await userWith('one', '~* +@all db=1,2');
     for (const line of ['GET k', 'DBSIZE', 'SCAN 0', 'FLUSHDB', 'CLUSTER COUNTKEYSINSLOT 1', 'SELECT 3']) {
       assert.match(await say(client, line), /^-NOPERM .* database [03]$/, line);
@@ -56,7 +56,7 @@ describe('a node with users', { skip: torcOnly }, () => {
     assert.equal(await say(client, 'COPY k c DB 2'), '1');
   });
 
-  test('a transaction is judged in the database that it selects', async () => {
+  test('queued commands are checked against the database that the transaction selects', async () => {
     using client = await userWith('two', '+@all db=0,1 ~mine (+@all db=1 ~*)');
     for (const line of ['MULTI', 'SELECT 1', 'SET any 1']) assert.doesNotMatch(await say(client, line), /^-/);
     assert.equal(await say(client, 'EXEC'), 'OK OK');
@@ -64,7 +64,7 @@ describe('a node with users', { skip: torcOnly }, () => {
     assert.match(await say(client, 'SET any 1'), /^-NOPERM/);
   });
 
-  test('a right that is taken between MULTI and EXEC aborts the whole transaction', async () => {
+  test('a permission that is revoked between MULTI and EXEC aborts the whole transaction', async () => {
     using client = await userWith('queued', '~* +@all');
     for (const line of ['MULTI', 'SET kept 1', 'SET taken 1']) await say(client, line);
     await say(admin, 'ACL SETUSER queued resetkeys ~kept');
@@ -74,7 +74,7 @@ describe('a node with users', { skip: torcOnly }, () => {
     assert.match(await say(client, 'AUTH guess'), /not allowed inside a transaction/);
   });
 
-  test('a user who gives up a right, or is deleted, gets the reply to that and no more', async () => {
+  test('a user who revokes its own permission, or deletes itself, gets that reply but no further access', async () => {
     using first = await userWith('leaves', '~* +@all');
     using second = await loggedIn(node.port, 'leaves leaves-secret');
     assert.equal(await say(first, 'ACL SETUSER leaves -acl|setuser'), 'OK');
@@ -83,7 +83,7 @@ describe('a node with users', { skip: torcOnly }, () => {
     await Promise.all([first.closed, second.closed]);
   });
 
-  test('before AUTH a client may send little; with AUTH in front, a long pipeline', async () => {
+  test('input is limited before AUTH, but a long pipeline that starts with AUTH is accepted', async () => {
     const large = encode(['SET', 'large', 'x'.repeat(200_000)]);
     using stranger = await RawClient.connect(node.port);
     assert.match(textOf(await stranger.send(large)), /^-NOAUTH too much/);
@@ -92,7 +92,7 @@ describe('a node with users', { skip: torcOnly }, () => {
     assert.equal(textOf(await known.sendMany(Buffer.concat([encode(['AUTH', 'admin-secret']), large]), 2)), 'OK OK');
   });
 
-  test('wrong passwords wait longer and longer, in a pipeline too, while others are served', async () => {
+  test('wrong passwords get increasing delays, also in a pipeline, while other clients are served', async () => {
     using guesser = await RawClient.connect(node.port);
     const beganMs = performance.now();
     const guesses = guesser.sendMany('AUTH guess-secret\r\n'.repeat(6), 6);
@@ -122,12 +122,12 @@ describe('a node with users', { skip: torcOnly }, () => {
     await node.says(/"event":"rules-without-effect","user":"app","rules":"\+migrate"/);
   });
 
-  test('a change that lets anybody in is a warning in the log', async () => {
+  test('a change that allows login without a password logs a warning', async () => {
     await say(admin, 'ACL SETUSER guest on nopass');
     await node.says(/"password-not-needed","users":"guest"/);
   });
 
-  test('an acknowledged change survives kill -9', async () => {
+  test('an acknowledged ACL change survives kill -9', async () => {
     await say(admin, 'ACL SETUSER late on >late-secret');
     assert.equal(await say(admin, 'ACL DELUSER app'), '1');
     await node.kill();

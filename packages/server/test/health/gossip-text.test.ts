@@ -12,14 +12,14 @@ function memberOf(gossip: object | undefined): Member {
   } as unknown as Member;
 }
 
-test('a member that is marked down is named, with its accusers and since when it has been silent', () => {
+test('a member that is marked down is reported with its accusers and the time since its last heartbeat', () => {
   assert.match(
     silenceProblem(memberOf({ health: 'down' })).join(),
     /^n2 has been unreachable for 3 min or more, and n1 and n3 marked it down/,
   );
 });
 
-test('a suspect is no problem yet, and neither is the answer of a release without gossip', () => {
+test('no problem is reported for a suspected member, or for a release without gossip', () => {
   assert.deepEqual(silenceProblem(memberOf({ health: 'suspect' })), []);
   assert.deepEqual(silenceProblem(memberOf(undefined)), []);
 });

@@ -48,7 +48,7 @@ function keysOf({ keys }: HeatReport): string[] {
 /** The combined size of a `GET k` request with a one-letter key, and its null reply. */
 const MISS_BYTES = 25;
 
-describe('a lone node', () => {
+describe('HOTKEYS on a standalone node', () => {
   let torc: TorcProcess;
   let client: RawClient;
   before(async () => {
@@ -84,12 +84,12 @@ describe('a lone node', () => {
     assert.deepEqual(await report(client), fields, 'nothing counts after the stop');
   });
 
-  test('shares a command among its keys, and counts the commands of a transaction', async () => {
+  test("divides a command's cost among its keys, and counts the commands of a transaction", async () => {
     const fields = await tracked(client, 'METRICS 1 NET', ['MGET x y', 'MULTI', 'GET z', 'EXEC']);
     assert.deepEqual(fields['by-net-bytes'], ['z', MISS_BYTES, 'x', 21, 'y', 21]);
   });
 
-  test('samples, and stops by itself', async () => {
+  test('SAMPLE tracks a fraction of the commands, and DURATION stops the tracking', async () => {
     const lines = times(4000, () => 'GET a');
     const [, bytes] = (await tracked(client, 'METRICS 1 NET SAMPLE 10', lines))['by-net-bytes'] as [string, number];
     assert.ok(Math.abs(bytes / MISS_BYTES - 400) < 100, String(bytes));
@@ -97,7 +97,7 @@ describe('a lone node', () => {
     await until('it stops', 60_000, async () => (await report(client))['tracking-active'] === 0 || undefined);
   });
 
-  test('refuses what is malformed or out of turn', async () => {
+  test('rejects malformed options, and subcommands in the wrong state', async () => {
     const wrong = ['COUNT 3', 'METRICS 0', 'METRICS 2 CPU', 'METRICS 2 CPU CPU', 'METRICS 1 CPU NET', 'METRICS 1 DISK'];
     const options = ['COUNT 0', 'COUNT 65', 'COUNT', 'SAMPLE 0', 'DURATION -1', 'DURATION x', 'SLOTS 1 5', 'X 1'];
     for (const words of [...wrong, ...options.map((option) => `METRICS 1 CPU ${option}`)]) {
@@ -129,14 +129,14 @@ describe('a lone node', () => {
   });
 });
 
-describe('a member', () => {
+describe('hot keys on a ring member', () => {
   let ring: LedRing;
   before(async () => {
     ring = await LedRing.start();
   });
   after(() => ring[Symbol.asyncDispose]());
 
-  test('counts what it forwards as what it runs, within the slots that were named', async () => {
+  test('forwarded and local commands count alike, within the selected slots', async () => {
     using client = await RawClient.connect(ring.port);
     const letters = Array.from('abcdefghijkl');
     const slots = letters.slice(1).map((key) => slotOf(positionOf(Buffer.from(key), 0, 1)));
@@ -153,7 +153,7 @@ describe('a member', () => {
     }
   });
 
-  test('finds a key that comes in a fixed rhythm, and tells reads of copies from others', async () => {
+  test('sampling finds a periodically accessed key, and counts replica reads separately', async () => {
     using client = await RawClient.connect(ring.nodes[1]?.port ?? 0);
     await say(client, 'TORC.LEVEL READ one WRITE quorum');
     await send(

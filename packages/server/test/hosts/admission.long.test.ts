@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Network, noHosts } from '@torc/testkit/processes/hosts';
 
-test('only a node of the authority for peers that an operator has added joins', { skip: noHosts }, async () => {
+test('a node joins only with a certificate from the peer CA, and after an operator has added it', { skip: noHosts }, async () => {
   await using network = await Network.of(['n1', 'n2', 'app']);
   const [n1, n2, app] = [network.host('n1'), network.host('n2'), network.host('app')];
   // Like step-ca and Vault, the company's authority gives both key usages to a client.
@@ -33,7 +33,7 @@ test('only a node of the authority for peers that an operator has added joins', 
   await joiner.says(/^torc ready/m);
 });
 
-test('a standalone node with --admit added does not become a ring for a node that asks', {
+test('a standalone node with --admit added does not become a ring on a join request', {
   skip: noHosts,
 }, async () => {
   await using network = await Network.of(['db']);

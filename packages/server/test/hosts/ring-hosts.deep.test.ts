@@ -25,7 +25,7 @@ function allIsWell(client: Host, host: string): Promise<string> {
   return client.eventually(`TORC_PASSWORD=sesame torc status --host ${host}`, /all is well/);
 }
 
-describe('five hosts that know each other by name, and share a secret', { skip }, () => {
+describe('five hosts with host names and a shared secret', { skip }, () => {
   const names = ['db1', 'db2', 'db3', 'db4', 'db5'];
   let network: Network;
   let client: Host;
@@ -59,14 +59,14 @@ describe('five hosts that know each other by name, and share a secret', { skip }
     assert.match(await client.sh('redis-cli -p 7379 -h db1 get k7'), /^NOAUTH/);
   });
 
-  test('a node with another secret is not let in', async () => {
+  test('a node with a different secret is refused', async () => {
     const flags = '--join db1:7379 --node db2 --advertise client --peer-secret-file secret';
     const stranger = client.begin(`openssl rand -hex 32 > secret; ${PASSWORD} exec torc start ${flags}`);
     await stranger.says(/waits-to-join.*wrong-secret/);
     assert.equal(await stranger.stop(), 0);
   });
 
-  test('a host that is cut off refuses strict writes, the others go on, and it catches up', async () => {
+  test('a disconnected host rejects strict writes while the others continue, and later catches up', async () => {
     const cut = network.host('db5');
     await cut.cutFrom(names.slice(0, 4).map((name) => network.host(name)));
     await client.eventually(redis('db1', 'cluster info'), /torc_nodes_up:4/);
@@ -77,7 +77,7 @@ describe('five hosts that know each other by name, and share a secret', { skip }
     assert.equal(await client.sh(strictly('db5', 'get k7')), 'during');
   });
 
-  test('behind a slow link a host falls behind, and no write fails or is lost', async () => {
+  test('a host on a slow link lags, and no write fails or is lost', async () => {
     const slow = network.host('db4');
     network.throttle(slow, '1mbit');
     const write = `for n in $(seq 60); do echo "set slow$n $(printf %020000d $n)"; done`;
@@ -95,7 +95,7 @@ describe('five hosts that know each other by name, and share a secret', { skip }
     );
   });
 
-  test('a host gets another address while its node runs, and is found by its name', async () => {
+  test('a host whose address changes while its node runs is found again by name', async () => {
     await network.host('db2').moveTo(22);
     await client.eventually(strictly('db2', 'set k7 moved'), /^OK$/);
     await allIsWell(client, 'db1');
@@ -129,7 +129,7 @@ describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
   });
   after(() => network[Symbol.asyncDispose]());
 
-  test('two nodes come back at new addresses, and find each other through the third', async () => {
+  test('two nodes restart at new addresses, and find each other through the third', async () => {
     await Promise.all(['n2', 'n3'].map((name) => (nodes.get(name) as HostProcess).stop()));
     await Promise.all([network.host('n2').moveTo(12), network.host('n3').moveTo(13)]);
     const joins = "--join '[2001:db8::1]:7379'";
@@ -140,7 +140,7 @@ describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
     assert.equal(await client.sh(strictly('2001:db8::13', 'get k')), 'first');
   });
 
-  test('they remember each other when the third is gone, and a new machine takes its place', async () => {
+  test('two nodes reconnect without the third, and a new machine replaces it', async () => {
     await Promise.all([...nodes.values()].map((node) => node.stop()));
     const joins = "--join '[2001:db8::1]:7379'";
     const left = [start('n2', joins), start('n3', `${joins} --peer-port 7000`)];
@@ -154,7 +154,7 @@ describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
   });
 });
 
-test('a lone node is closed until it is configured, and its metrics stay on loopback', { skip }, async () => {
+test('a standalone node listens only on loopback until configured, and its metrics stay there', { skip }, async () => {
   await using network = await Network.of(['db1', 'client']);
   const [db1, client] = [network.host('db1'), network.host('client')];
   const refused = db1.begin('torc start --bind 0.0.0.0');

@@ -14,7 +14,7 @@ const SILENT_SERVER = `require("node:dgram").createSocket("udp4")
   .on("message", () => console.log("query")).bind(53, "127.0.0.1", () => console.log("bound"))`;
 const STOP_MS = 20_000;
 
-test('names that DNS does not answer neither keep members apart nor delay a stop', { skip }, async () => {
+test('unanswered DNS queries neither keep members from connecting nor delay shutdown', { skip }, async () => {
   const alive = ['n1', 'n2', 'n3'];
   await using network = await Network.of(alive);
   writeFileSync(`${network.folder}/resolv.conf`, RESOLV_CONF);

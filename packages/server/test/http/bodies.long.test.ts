@@ -27,7 +27,7 @@ describe('the body of a request', { timeout: 300_000 }, () => {
     return [outcome, (await http.get('/v1/keys/k')).text];
   }
 
-  test('a content coding is refused on every route, with the coding that is accepted', async () => {
+  test('a Content-Encoding is rejected on every route, and the response names the accepted one', async () => {
     for (const coding of ['gzip', 'br', 'identity, GZIP', 'unheard-of']) {
       assert.deepEqual(await overwrite(gzipSync('new'), { 'content-encoding': coding }), ['415 ENCODING', 'old']);
     }
@@ -42,11 +42,11 @@ describe('the body of a request', { timeout: 300_000 }, () => {
     assert.deepEqual(await overwrite(gzipSync('new'), headers), ['501 NOTIMPLEMENTED', 'old']);
   });
 
-  test('a part of a value does not replace the value', async () => {
+  test('a request with only a part of a value does not replace the value', async () => {
     assert.deepEqual(await overwrite('n', { 'content-range': 'bytes 0-0/3' }), ['400 ERR', 'old']);
   });
 
-  test('headers that leave the bytes as they are, are accepted', async () => {
+  test('headers that do not change the meaning of the bytes are accepted', async () => {
     for (const headers of [
       { 'content-encoding': 'Identity' },
       { 'content-encoding': '' },

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-test('the server imports the HTTP framework only dynamically', () => {
+test('the server imports the HTTP framework lazily', () => {
   const files = new Set([new URL('../../src/server.ts', import.meta.url).href]);
   const packages = new Set<string>();
   for (const file of files) {

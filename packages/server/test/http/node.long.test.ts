@@ -43,7 +43,7 @@ describe('HTTP on a standalone node', { timeout: 600_000 }, () => {
     return socket;
   }
 
-  test('a request from another origin or under an unknown name writes nothing', async () => {
+  test('a request with a foreign origin or an unknown host name writes nothing', async () => {
     const write = async (headers: Fields): Promise<string> =>
       (await http.post('/', ['INCR', 'guarded'], headers)).outcome;
     assert.equal(await write({ origin: 'https://other.example', 'content-type': 'text/plain' }), '403 ORIGIN');
@@ -66,7 +66,7 @@ describe('HTTP on a standalone node', { timeout: 600_000 }, () => {
     assert.equal(await exchangeRaw(port, blocked.repeat(MAX_QUEUED_REQUESTS + 2)), '');
   });
 
-  test('malformed and oversized requests get the usual error form', async () => {
+  test('malformed and oversized requests get the standard error response', async () => {
     assert.match(await exchangeRaw(port, '*1\r\n$4\r\nPING\r\n'), /^HTTP\/1.1 400 .*"code":"ERR"}$/s);
     assert.match(await exchangeRaw(port, 'GET / HTTP/1.0\r\n\r\n'), /^HTTP\/1.1 403 .*"code":"HOST"}$/s);
     assert.match(
@@ -136,11 +136,11 @@ describe('HTTP on a standalone node', { timeout: 600_000 }, () => {
     assert.doesNotMatch(node.output, /s3cret|app:1|http-failed/);
   });
 
-  test('responses are counted', async () => {
+  test('responses are counted in the statistics', async () => {
     assert.equal(valueOf(await scrape(node), 'torc_http_responses_total{status="401"}'), 6);
   });
 
-  test('a taken port is reported with its flag', async () => {
+  test('an HTTP port that is in use is reported with its flag', async () => {
     await assert.rejects(TorcProcess.start('--http-port', String(port)), /cannot listen on HTTP port \d+.*--http-port/);
   });
 
@@ -149,7 +149,7 @@ describe('HTTP on a standalone node', { timeout: 600_000 }, () => {
   });
 });
 
-test('HTTP clients count towards --max-connections, and shutdown answers those that wait', async () => {
+test('HTTP clients count towards --max-connections, and shutdown answers blocked requests', async () => {
   await using node = await TorcProcess.start('--http-port', '0', '--max-connections', '3');
   using resp = await RawClient.connect(node.port);
   using idle = new HttpClient(httpPortOf(node));

@@ -13,7 +13,7 @@ import { type ApiDocument, operationsOf } from './api-document.ts';
 
 const page = new URL('../../../../docs/reference/http.md', import.meta.url);
 
-test('docs/reference/http.md is made from the OpenAPI document', async () => {
+test('docs/reference/http.md matches the OpenAPI document', async () => {
   const app = new OpenAPIHono<HttpEnv>();
   addApi(app, COMMANDS, '0.0.0');
   const made = wrapPage(referencePage((await (await app.request('/openapi.json')).json()) as ApiDocument));

@@ -99,7 +99,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     assert.deepEqual(await scan('match=spread:*&type=hash'), []);
   });
 
-  test('conditions follow the entity tag', async () => {
+  test('conditional requests compare the ETag', async () => {
     const path = '/v1/keys/conditional';
     const put = async (value: string, headers: Record<string, string>): Promise<number> =>
       (await first.put(path, value, headers)).status;
@@ -165,7 +165,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     assert.deepEqual((await read()).values.map(atob), ['eggs, milk']);
   });
 
-  test('hostile keys and values keep their bytes, and reach no header', async () => {
+  test('hostile keys and values keep their bytes, and never appear in a header', async () => {
     for (const key of HOSTILE) {
       const path = `/v1/keys/${key.toString('base64url') || '='}?db=3&encoding=base64url`;
       assert.equal((await first.put(path, key, { 'content-type': 'text/html' })).outcome, '204', path);
@@ -232,7 +232,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     assert.equal((await first.get('/v1/keys/half?db=1')).status, 404);
   });
 
-  test('a command that changes the connection fails its whole request', async () => {
+  test('a command that changes connection state fails its whole request', async () => {
     const commands = ['select 1', 'MULTI', 'WATCH k', 'SUBSCRIBE c', 'MONITOR', 'HELLO 3', 'Client Reply OFF', 'QUIT'];
     for (const command of commands) {
       const answer = await first.post('/pipeline', [['SET', 'unwritten', 1], command.split(' ')]);

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { Redis } from '@upstash/redis';
 
-test('with the option from the manual, a request is not repeated after a network error', async (context) => {
+test('with the documented option, the Upstash client does not retry after a network error', async (context) => {
   const manual = readFileSync(new URL('../../../../docs/using/http.md', import.meta.url), 'utf8');
   const option = /`retry: (.*?)` prevents that/.exec(manual)?.[1] ?? assert.fail('the manual names no option');
   const retry = JSON.parse(option.replaceAll(/(\w+):/g, '"$1":')) as false | { retries: number };

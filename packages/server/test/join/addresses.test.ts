@@ -15,7 +15,7 @@ import { MemoryDisk } from '../../src/ports/disk-memory.ts';
 const MEMBERS = parsePeerList('n1=db1:17379,n2=db2:17379,n3=[2001:db8::3]:17379');
 const [LISTED, MOVED] = [parseAddress('db2:7379'), parseAddress('[2001:db8::9]:6379@7000')];
 
-test('names, IPv6 and peer ports have one form', () => {
+test('host names, IPv6 addresses and peer ports are normalized, and invalid addresses are rejected', () => {
   for (const [typed, form] of [
     ['DB1.Example.com:7379', 'db1.example.com:7379'],
     ['[2001:DB8:0::1]:7379@17379', '[2001:db8::1]:7379'],
@@ -45,7 +45,7 @@ test('names, IPv6 and peer ports have one form', () => {
   for (const member of MEMBERS) assert.deepEqual(parseMember(memberText(member)), member);
 });
 
-test('a member listens where it is told to, or else where it advertises', () => {
+test('a member binds to its configured address, or else to the advertised one', () => {
   const host = '127.0.0.1';
   assert.deepEqual(ownAddress({ host }, LISTED).bind, ['db2']);
   assert.deepEqual(ownAddress({ host, bind: ['0.0.0.0'], advertise: { host: 'gate', respPort: 80 } }, LISTED), {
@@ -59,7 +59,7 @@ test('a member listens where it is told to, or else where it advertises', () => 
   assert.throws(() => formingHost({ host, bind: ['::'] }), /add --advertise/);
 });
 
-test('hearsay is a place to call; only the member itself moves its address', () => {
+test('an address reported by others is only a candidate until the member itself confirms it', () => {
   const book = new MemberAddresses('n1', MEMBERS, [], 0);
   book.hinted('n2', MOVED);
   assert.deepEqual([book.of('n2'), book.candidates('n2'), book.moves], [LISTED, [LISTED, MOVED], []]);
@@ -73,7 +73,7 @@ test('hearsay is a place to call; only the member itself moves its address', () 
   assert.equal(book.candidates('n2').length, 5);
 });
 
-test('a move outlives a restart, unless the list was edited meanwhile', async () => {
+test('an address change survives a restart, unless the peer list was edited meanwhile', async () => {
   const disk = new MemoryDisk();
   await writeMoves(disk, [{ node: 'n2', listed: LISTED, now: MOVED }]);
   const text = readSmallText(disk, 'cluster/addresses', 1024) ?? '';
@@ -89,7 +89,7 @@ test('a move outlives a restart, unless the list was edited meanwhile', async ()
   assert.equal(readMoves(disk), undefined);
 });
 
-test('members that come and go leave the others where they were heard, and a name comes back without its past', () => {
+test('membership changes keep the learned addresses of other members, but not of a removed one', () => {
   const book = new MemberAddresses('n1', MEMBERS, [], 0);
   book.told('n2', MOVED, 1);
   book.follow(parsePeerList('n1=db1:17379,n2=db2:17379,n4=db4:17379'), 2);
@@ -99,7 +99,7 @@ test('members that come and go leave the others where they were heard, and a nam
   assert.deepEqual([book.of('n2'), book.moves], [LISTED, []]);
 });
 
-test('a new machine takes the place of a member only once that has been silent', () => {
+test('a new machine may replace a member only after that member has been unreachable for 15 s', () => {
   const book = new MemberAddresses('n1', MEMBERS, [], 0);
   const asks = (text: string, nowMs: number): string => {
     const asker = parseMember(text);
@@ -114,7 +114,7 @@ test('a new machine takes the place of a member only once that has been silent',
   assert.throws(() => asks('n2=db2:17379', AWAY_MS + 1), /n2 is registered as/);
 });
 
-test('questions and answers of any shape are read without an error, and bad addresses are left out', () => {
+test('malformed questions and answers parse without throwing, and invalid addresses are dropped', () => {
   for (const line of ['', 'null', '7', '[]', '{"kind":"join"}', '{"kind":"roll-call","clusterId":1}', '{"places":7}']) {
     assert.deepEqual([parseQuestion(line), parsePresence(line)], [undefined, undefined], line);
   }

@@ -5,7 +5,7 @@ import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { parseBucketList } from '../../src/join/bucket-list.ts';
 import { expectedMembers, parsePeerList, PeerListError } from '../../src/join/peer-list.ts';
 
-test('a rule for a bucket, and a name where one is given; the others are as ever', () => {
+test('a bucket list sets conflict rules and names, and other buckets keep their defaults', () => {
   const buckets = parseBucketList('db1:siblings, carts@3:siblings');
   assert.equal(buckets.length, DEFAULT_BUCKETS.length);
   assert.deepEqual(buckets[1], { name: 'db1', db: 1, conflict: 'siblings' });
@@ -13,7 +13,7 @@ test('a rule for a bucket, and a name where one is given; the others are as ever
   assert.deepEqual(buckets[2], DEFAULT_BUCKETS[2]);
 });
 
-test('what is no bucket is refused', () => {
+test('an invalid bucket list is rejected', () => {
   for (const text of [
     '',
     'carts:siblings',
@@ -27,7 +27,7 @@ test('what is no bucket is refused', () => {
   }
 });
 
-test('nodes that are told other buckets found another cluster; the default ones, spelled out, change nothing', () => {
+test('non-default buckets change the cluster id, and explicit defaults do not', () => {
   const list = parsePeerList('n1=127.0.0.1:17379');
   const idOf = (buckets?: string): string =>
     expectedMembers(list, 'n1', true, buckets === undefined ? {} : { buckets: parseBucketList(buckets) }).clusterId;

@@ -67,8 +67,8 @@ const ENDS_WITHOUT_THE_THIRD: Step[] = [
   ['act', 4],
 ];
 
-describe('a cluster that is founded and joined', () => {
-  test('two nodes that start together never make two clusters: one if either founds, none if each joins the other', () => {
+describe('bootstrapping and joining a cluster', () => {
+  test('two nodes that start together form at most one cluster, and none if each joins the other', () => {
     const pairs: readonly (readonly [lists: number, plans: readonly NodePlan[]])[] = [
       [
         1,
@@ -105,7 +105,7 @@ describe('a cluster that is founded and joined', () => {
     );
   });
 
-  test('has one list at every moment, and all have it when all are up', () => {
+  test('at most one member list exists at any time, and all nodes have it once they are up', () => {
     fc.assert(
       fc.property(steps, (plan) => {
         const world = new FormingWorld(FIVE);
@@ -118,7 +118,7 @@ describe('a cluster that is founded and joined', () => {
     );
   });
 
-  test('is told of by any member, when the founder and the server that a node was started with are gone', () => {
+  test('a node gets the member list from any member when the founder and its join target are gone', () => {
     const world = new FormingWorld(FIVE);
     for (let node = 0; node < 5; node += 1) world.start(node);
     // Run until all nodes have contacted the founder and n5 has the member list. Then kill the founder and n3.
@@ -136,7 +136,7 @@ describe('a cluster that is founded and joined', () => {
     );
   });
 
-  test('takes as many as it was to have, and refuses the others for good', () => {
+  test('the cluster admits the expected number of nodes, and permanently refuses the others', () => {
     fc.assert(
       fc.property(steps, (plan) => {
         const world = new FormingWorld(FIVE.map((node) => (node.expect === undefined ? node : { ...node, expect: 3 })));
@@ -154,7 +154,7 @@ describe('a cluster that is founded and joined', () => {
     );
   });
 
-  test('never has two of one name: the later one ends, unless the first has died', () => {
+  test('a second node with the same name is refused, unless the first has died', () => {
     const plans = [
       { name: 'n1', expect: 3 },
       { name: 'n2', join: 0 },
@@ -180,7 +180,7 @@ describe('a cluster that is founded and joined', () => {
     assert.match(world.nodes[1]?.refusal?.message ?? '', /n2 is registered as n2=127\.0\.0\.1:17002/);
   });
 
-  test('does not merge with another that is founded beside it', () => {
+  test('two clusters that are bootstrapped side by side stay separate', () => {
     const plans = [
       { name: 'a1', expect: 3 },
       { name: 'b1', expect: 3 },

@@ -143,7 +143,7 @@ class World {
   }
 }
 
-test('its client gets every reply, after a short wait', async () => {
+test('a client gets every reply while its standalone node becomes a ring', async () => {
   const world = new World(1);
   await world.start();
   await world.scheduler.runFor(50);
@@ -159,7 +159,7 @@ test('its client gets every reply, after a short wait', async () => {
   assert.ok(world.longestMs < 120, `${world.longestMs} ms`);
 });
 
-test('a client that is blocked on keys in several slots goes on waiting', async () => {
+test('a client that is blocked on keys in several slots keeps waiting while the node becomes a ring', async () => {
   const world = new World(2);
   await world.start();
   const replies = world.send('BLPOP a b c 0');
@@ -171,7 +171,7 @@ test('a client that is blocked on keys in several slots goes on waiting', async 
   assert.deepEqual(replies, ['*2\r\n$1\r\nc\r\n$1\r\nx\r\n']);
 });
 
-test('no acknowledged write is lost, whenever the power goes', async () => {
+test('no acknowledged write is lost to a power failure while the node becomes a ring', async () => {
   for (const afterMs of [0, 1, 2, 3, 5, 8, 13, 21, 34, 55, 120, 300]) {
     const world = new World(afterMs);
     await world.start();

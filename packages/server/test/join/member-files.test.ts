@@ -9,7 +9,7 @@ import { encodeStarts } from '@torc/node/membership/start-list';
 import { FsDisk } from '../../src/ports/disk-fs.ts';
 import { damagedMemberFiles } from '../../src/join/member-files.ts';
 
-test('each file that lacks its end, and none that is whole', async (context) => {
+test('each truncated membership file is reported by name, and no intact one is', async (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'torc-member-files-'));
   context.after(() => rmSync(folder, { recursive: true }));
   const disk = new FsDisk(folder);

@@ -10,7 +10,7 @@ import { parsePeerList } from '../../src/join/peer-list.ts';
 
 const stored = { node: 'n2', members: parsePeerList('n2=127.0.0.1:17380,n1=127.0.0.1:17379') };
 
-test('the documented list is what the code writes, and reads', async () => {
+test('the members file is written and read in the documented format', async () => {
   const disk = new MemoryDisk();
   assert.equal(readMembers(disk), undefined);
   await writeMembers(disk, stored);
@@ -21,7 +21,7 @@ test('the documented list is what the code writes, and reads', async () => {
   assert.throws(() => requireNoList(disk), /belongs to n2, one of 2 ring members/);
 });
 
-test('a flipped bit, a missing end and a node that is no member are damage', async () => {
+test('a flipped bit, a truncation and a list without this node are reported as corruption', async () => {
   const disk = new MemoryDisk();
   await writeMembers(disk, stored);
   const sound = readSmallFile(disk, MEMBERS_FILE, 4096) as Uint8Array;

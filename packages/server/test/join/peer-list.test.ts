@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectedMembers, parsePeerList, PeerListError } from '../../src/join/peer-list.ts';
 
-test('a list says who is where, with defaults for the rest', () => {
+test("a peer list gives each member's address and location, with defaults for omitted fields", () => {
   assert.deepEqual(parsePeerList('n2=127.0.0.1:17380/rack=r2/dc=eu/host=box/weight=3/resp=9000, n1=127.0.0.1:17379'), [
     {
       node: 'n1',
@@ -28,7 +28,7 @@ test('a list says who is where, with defaults for the rest', () => {
   ]);
 });
 
-test('the same members are the same cluster in any order, and any difference makes another', () => {
+test('the cluster id ignores the order of the members, and changes with any other difference', () => {
   const idOf = (text: string): string => expectedMembers(parsePeerList(text), 'a', true).clusterId;
   const id = idOf('a=127.0.0.1:20001,b=127.0.0.1:20002');
   assert.match(id, /^torc-[\da-f]{16}$/);
@@ -44,7 +44,7 @@ test('the same members are the same cluster in any order, and any difference mak
   }
 });
 
-test('what makes no sense is refused with what would', () => {
+test('an invalid peer list is rejected with an error that states the valid form', () => {
   for (const [text, why] of [
     ['', /name=host:port/],
     ['a=127.0.0.1', /name=host:port/],

@@ -22,7 +22,7 @@ function change(id: number, state: ChangeStatus['state']): ChangeStatus {
   };
 }
 
-test('changes from before the start are not told, and later ones step by step', () => {
+test('membership changes from before startup are not logged, and later ones are logged at each step', () => {
   const told: string[] = [];
   const watch = new ChangeWatch({
     emit: (event, fields) => void told.push(`${event} ${Object.values(fields).join()}`),

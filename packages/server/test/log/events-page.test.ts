@@ -9,13 +9,13 @@ import { eventsPage } from './events-page.ts';
 const page = new URL('../../../../docs/reference/events.md', import.meta.url);
 const sources = new URL('../../src/', import.meta.url);
 
-test('docs/reference/events.md is made from the table of events', () => {
+test('docs/reference/events.md matches the event table', () => {
   const made = wrapPage(eventsPage());
   if (process.env['TORC_WRITE_PAGES'] === '1') writeFileSync(page, made);
   assert.equal(readFileSync(page, 'utf8'), made, 'out of date: npm run docs');
 });
 
-test('every event is told in the code, and no line is logged past the table', () => {
+test('the code logs every event of the table, and nothing bypasses the table', () => {
   const files = readdirSync(sources, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'));
   const texts = files.map((name) => readFileSync(new URL(name, sources), 'utf8'));
   const told = new Set(texts.flatMap((text) => [...text.matchAll(/log\.emit\('([a-z-]+)'/g)].map(([, name]) => name)));

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { RingFigures } from '@torc/node/admin/ring-api';
 import { GossipWatch } from '../../src/log/gossip-watch.ts';
 
-test('a verdict, its end and a denial are logged once each, and a suspicion not at all', () => {
+test('a down verdict, a recovery and a denial are each logged once, and a suspicion is not logged', () => {
   const lines: unknown[] = [];
   const watch = new GossipWatch({ emit: (event, fields) => void lines.push([event, fields]) });
   for (const [at, health] of ['alive', 'suspect', 'down', 'down', 'alive', 'alive'].entries()) {

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { JobWatch } from '../../src/log/job-watch.ts';
 import { LogLines } from '../support/log-lines.ts';
 
-test('a row of failures is told when it begins and when it ends', () => {
+test('a series of job failures is logged once when it begins and once when it ends', () => {
   const lines = new LogLines();
   const watch = new JobWatch(lines.log);
   for (let i = 0; i < 3; i += 1) watch.ended('flush', 10, new Error('no room'));
@@ -22,7 +22,7 @@ test('a row of failures is told when it begins and when it ends', () => {
   assert.deepEqual([done, failed], [2, 3]);
 });
 
-test('only flushes are told for being slow: the others are slowed on purpose', () => {
+test('a slow flush is logged, but a slow compaction, which is throttled, is not', () => {
   const lines = new LogLines();
   const watch = new JobWatch(lines.log);
   watch.ended('compact', 60_000, undefined);
@@ -31,7 +31,7 @@ test('only flushes are told for being slow: the others are slowed on purpose', (
   assert.deepEqual(lines.take(), [{ event: 'flush-slow', tookMs: 5000 }]);
 });
 
-test('what a stop ends is no failure', () => {
+test('a job that shutdown aborts is not reported as failed', () => {
   const lines = new LogLines();
   const watch = new JobWatch(lines.log);
   watch.close();

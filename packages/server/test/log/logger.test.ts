@@ -28,21 +28,21 @@ function lineAs(format: LogFormat): string {
   return descriptor.written;
 }
 
-test('json: one object a line, time in UTC, level by name', () => {
+test('the json format has one object per line, with UTC time and the level name', () => {
   const { time, msg, ...rest } = JSON.parse(lineAs('json')) as Record<string, string>;
   assert.match(time ?? '', /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/);
   assert.match(msg ?? '', /^peer is unreachable/);
   assert.deepEqual(rest, { level: 'warn', node: 'n1', event: 'peer-lost', peer: 'n2' });
 });
 
-test('pretty: the same for a person, on one line', () => {
+test('the pretty format puts the time, level, event and fields on one line', () => {
   assert.match(
     lineAs('pretty'),
     /^\d\d:\d\d:\d\d\.\d{3} warn {2}peer-lost: peer is unreachable: .* node="n1" peer="n2"\n$/,
   );
 });
 
-test('after a full disk the torn line is completed, and an event says how many were dropped', () => {
+test('after a full disk the torn line is terminated, and an event reports the number of dropped lines', () => {
   const descriptor = Object.assign(new Descriptor(), { roomBytes: 20 });
   const log = new NodeLog(nodeLogger('info', 'json', descriptor.output));
   for (const peer of ['torn', 'dropped', 'dropped']) log.emit('peer-lost', { peer });
@@ -57,7 +57,7 @@ test('after a full disk the torn line is completed, and an event says how many w
   assert.equal(descriptor.output.droppedLines, 2);
 });
 
-test('a full pipe blocks nothing: 1 MiB of lines waits for the reader, and the rest is dropped', (t) => {
+test('a full pipe does not block: 1 MiB of lines is buffered, and the rest is dropped', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const descriptor = Object.assign(new Descriptor(), { roomBytes: 0, code: 'EAGAIN' });
   const lines = Array.from({ length: 1030 }, (_, at) => `${String(at).padEnd(1023)}\n`);

@@ -16,14 +16,14 @@ function eventsOf(isUp: boolean, changes: readonly Partial<RingFigures['changes'
   return events;
 }
 
-test('a member that is up and waits for the replicas of a change has no spares', () => {
+test('no use of spares is logged for a live member whose replicas a membership change is moving', () => {
   const both = ['replicas-displaced', 'replicas-returned'];
   assert.deepEqual(eventsOf(true, [{ endedMs: null }]), []);
   assert.deepEqual(eventsOf(false, [{ endedMs: null }]), both);
   assert.deepEqual(eventsOf(true, [{ endedMs: 1 }]), both);
 });
 
-test('neither has a new member that was not reached yet', () => {
+test('no use of spares is logged for a new member that has not been reached yet', () => {
   assert.deepEqual(eventsOf(false, [{ endedMs: null, kind: 'add', node: 'n2' }]), []);
   assert.deepEqual(eventsOf(false, [{ endedMs: null, kind: 'replace', node: 'n1', replacement: 'n2' }]), []);
 });

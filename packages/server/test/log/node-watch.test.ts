@@ -14,7 +14,7 @@ type EngineFigures = ReturnType<WatchedNode['figures']>['engine'];
 
 const WELL = { diskFull: false, damagedRanges: 0, pressure: 0, frozenMemtables: 0, runs: 1 };
 
-describe('the watch of a node', () => {
+describe('logging of node conditions', () => {
   let scheduler: Scheduler;
   let lines: LogLines;
   let engine: Partial<EngineFigures>;
@@ -33,7 +33,7 @@ describe('the watch of a node', () => {
     new NodeWatch(new SimClock(scheduler), lines.log, node, ring).begin();
   }
 
-  test('tells when the disk is full, and when it has room again', async () => {
+  test('logs when the disk is full, and when it has space again', async () => {
     watch();
     await scheduler.runFor(1000);
     assert.deepEqual(lines.take(), []);
@@ -51,7 +51,7 @@ describe('the watch of a node', () => {
     assert.deepEqual(lines.take(), [{ event: 'disk-has-room', fullMs: 7000 }]);
   });
 
-  test('tells of damage that is new, not of what is known', async () => {
+  test('logs new corruption, but not corruption that is already known', async () => {
     engine = { ...WELL, damagedRanges: 2 };
     watch();
     await scheduler.runFor(2000);
@@ -65,7 +65,7 @@ describe('the watch of a node', () => {
     ]);
   });
 
-  test('writers that are slowed now and then make two lines, not a hundred', async () => {
+  test('intermittent write throttling logs only its beginning and its end', async () => {
     watch();
     for (let i = 0; i < 20; i += 1) {
       engine = { ...WELL, pressure: i % 2 === 0 ? 0.5 : 0, frozenMemtables: 2 };
@@ -80,7 +80,7 @@ describe('the watch of a node', () => {
     assert.deepEqual(more, []);
   });
 
-  test('tells who is missing from a ring, who joined, who is lost and comes back', async () => {
+  test('logs missing members, the completed join, and the loss and return of a peer', async () => {
     const ring = new FakeRing();
     watch(ring);
     await scheduler.runFor(20_000);
@@ -101,7 +101,7 @@ describe('the watch of a node', () => {
     ]);
   });
 
-  test('looks at an idle ring once a second, and at once when it has work again', async () => {
+  test('polls an idle ring once a second, and faster as soon as it is active', async () => {
     const ring = Object.assign(new FakeRing(), { isUp: true, isOpen: true, isJoined: true, isIdle: true });
     watch(ring);
     await scheduler.runFor(1000);
@@ -115,7 +115,7 @@ describe('the watch of a node', () => {
     assert.deepEqual(lines.take(), [{ event: 'peer-lost', peer: 'n2' }]);
   });
 
-  test('tells of a clock that was set back, and of members whose clocks differ by a second or more', async () => {
+  test('logs a clock that was set back, and members whose clocks differ by a second or more', async () => {
     const clocks = new Map([
       ['n2', 999],
       ['n3', -1000],
@@ -142,7 +142,7 @@ describe('the watch of a node', () => {
     );
   });
 
-  test('replicas that fill one by one make two lines', async () => {
+  test('rebuilding several replicas logs only its beginning and its end', async () => {
     const ring = Object.assign(new FakeRing(), { isUp: true, isOpen: true, isJoined: true });
     watch(ring);
     for (const fillingSeats of [8, 5, 2, 0, 0]) {
@@ -156,7 +156,7 @@ describe('the watch of a node', () => {
     ]);
   });
 
-  test('replicas that differ are logged once for each look that finds more', async () => {
+  test('diverged replicas are logged once for each poll that finds more of them', async () => {
     const ring = Object.assign(new FakeRing(), { isUp: true, isOpen: true, isJoined: true });
     watch(ring);
     ring.comparisons = { equal: 5, differs: 2, unknown: 0, last: { partition: 7, follower: 2, leaves: 3 } };
@@ -179,7 +179,7 @@ describe('the watch of a node', () => {
     );
   });
 
-  test('partitions without a leader are told of when that lasts, not at a start nor at each failover', async () => {
+  test('leaderless partitions are logged only if they persist, not at startup or at each failover', async () => {
     const ring = Object.assign(new FakeRing(), { isUp: true, isOpen: true, isJoined: true });
     watch(ring);
     for (const leaderless of [8, 8, 0, 4, 0, 2, 2, 2, 1, 1, 0]) {

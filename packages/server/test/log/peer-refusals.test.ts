@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { logRefusals } from '../../src/log/peer-refusals.ts';
 import { LogLines } from '../support/log-lines.ts';
 
-test('one line in ten seconds, with how many there were besides', () => {
+test('a refused peer is logged once in ten seconds, with the count of suppressed refusals', () => {
   const lines = new LogLines();
   let nowMs = 0;
   const refused = logRefusals(lines.log, () => nowMs);

@@ -27,7 +27,7 @@ class FullPort {
 
 const NEVER = new Promise<void>(() => {});
 
-test('the least recently used connection is closed', async () => {
+test('at the limit, the least recently used connection is closed', async () => {
   const port = new FullPort();
   await port.ask(0, Promise.resolve());
   port.connect();
@@ -49,7 +49,7 @@ test('if all connections await an answer, the one that has waited longest is clo
   assert.deepEqual(port.closed, [MAX_CONNECTIONS - 1]);
 });
 
-test('a connection that ends before its answer frees its place', async () => {
+test('a connection that closes before its answer no longer counts towards the limit', async () => {
   const port = new FullPort();
   const answered = port.ask(0, Promise.resolve());
   port.limit.remove(port.connections[0] as Closable);

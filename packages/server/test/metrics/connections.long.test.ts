@@ -36,7 +36,7 @@ describe('the metrics port', { skip: torcOnly, timeout: 300_000 }, () => {
     'stay after a request': request('/health'),
     'do not read their responses': request('/metrics').repeat(100),
   })) {
-    test(`answers /health at the first attempt, beside clients that ${name}`, async (context) => {
+    test(`answers /health at the first attempt, despite clients that ${name}`, async (context) => {
       await hold(context, MAX_CONNECTIONS, text);
       assert.match(await exchangeRaw(port, request('/health', 'Connection: close\r\n')), /^HTTP\/1.1 200 /);
     });

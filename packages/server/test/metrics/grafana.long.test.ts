@@ -75,7 +75,7 @@ describe('the Grafana dashboard', { skip: torcOnly || prometheusMissing }, () =>
     }
   });
 
-  test('the check finds a wrong metric, label or legend', async () => {
+  test('the dashboard check detects a wrong metric, label or legend', async () => {
     assert.match(String(await defectOf({ expr: 'torc_conections' })), /^no data/);
     assert.match(String(await defectOf({ expr: 'torc_leader_partitions{role="leader"}' })), /^no data/);
     assert.match(String(await defectOf({ expr: 'torc_connections', legendFormat: '{{node}}' })), /^label missing/);

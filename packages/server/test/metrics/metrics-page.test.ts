@@ -16,13 +16,13 @@ const runbook = new URL('../../../../docs/operating/runbook.md', import.meta.url
 const errors = new URL('../../../../docs/reference/errors.md', import.meta.url);
 const metrics = METRICS.flatMap(([, some]) => some);
 
-test('docs/reference/metrics.md is made from the tables of metrics', () => {
+test('docs/reference/metrics.md matches the metric tables', () => {
   const made = wrapPage(metricsPage());
   if (process.env['TORC_WRITE_PAGES'] === '1') writeFileSync(page, made);
   assert.equal(readFileSync(page, 'utf8'), made, 'out of date: npm run docs');
 });
 
-test('names are said once, and end as their type asks', () => {
+test('metric names are unique, and follow the Prometheus naming conventions', () => {
   assert.equal(new Set(metrics.map(({ name }) => name)).size, metrics.length);
   for (const { name, type, help, labels = [] } of metrics) {
     assert.match(name, /^torc_[a-z0-9_]+$/);
@@ -33,21 +33,21 @@ test('names are said once, and end as their type asks', () => {
   }
 });
 
-test('each code of errors.md is counted from the start', () => {
+test('each error code of errors.md has a counter from startup', () => {
   const cells = readFileSync(errors, 'utf8').match(/^\| `[^|]*` \|/gm) ?? [];
   const codes = new Set(cells.flatMap((cell) => [...cell.matchAll(/`([A-Z]+)\b/g)].map(([, code = '']) => code)));
   assert.deepEqual([...ERROR_CODES].toSorted(), [...codes].toSorted());
 });
 
-test('promtool takes the rules', { skip: promtoolMissing }, () => {
+test('promtool accepts the alerting rules', { skip: promtoolMissing }, () => {
   assert.equal(promtool(['check', 'rules', fileURLToPath(rulesFile)]), '');
 });
 
-test('alerts go off when they should', { skip: promtoolMissing }, () => {
+test('the alerts fire as their promtool test cases expect', { skip: promtoolMissing }, () => {
   assert.equal(promtool(['test', 'rules', fileURLToPath(new URL('rules.test.yml', import.meta.url))]), '');
 });
 
-test('rules ask for metrics that there are, with labels that they have', () => {
+test('alerting rules use only existing metrics and labels', () => {
   const known = new Map<string, readonly string[]>();
   for (const { name, type, labels = [] } of metrics) {
     for (const end of type === 'histogram' ? ['_bucket', '_sum', '_count'] : ['']) known.set(name + end, labels);

@@ -17,7 +17,7 @@ import { until } from '@torc/testkit/until';
 
 const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 
-test('five processes that are killed and stopped under load keep what they acknowledged', {
+test('five nodes that are killed and suspended under load lose no acknowledged write', {
   skip: torcOnly,
   timeout: 900_000,
 }, async (t) => {
@@ -51,7 +51,7 @@ test('five processes that are killed and stopped under load keep what they ackno
   assert.ok(report.versions >= 3, `only ${report.versions} versions under contexts were judged`);
 });
 
-test('a stall in a calm period is reported as an election without a fault', {
+test('a stall outside the fault periods is reported as an unexplained election', {
   skip: torcOnly,
   timeout: 600_000,
 }, async (t) => {

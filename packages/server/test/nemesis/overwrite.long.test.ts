@@ -49,13 +49,13 @@ interface Cast {
 type Fault = (cast: Cast, overwrite: () => Promise<unknown>) => Promise<void>;
 
 const FAULTS: Readonly<Record<string, Fault>> = {
-  'the node that was asked is killed': async ({ asked }, overwrite) => {
+  'the coordinator is killed': async ({ asked }, overwrite) => {
     await Promise.all([asked.kill(), overwrite()]);
   },
   'the leader is killed': async ({ leader }, overwrite) => {
     await Promise.all([leader.kill(), overwrite()]);
   },
-  'the leader is killed, and the node that was asked learns it late': async ({ leader, asked }, overwrite) => {
+  'the leader is killed, and the coordinator notices late': async ({ leader, asked }, overwrite) => {
     process.kill(asked.pid, 'SIGSTOP');
     await Promise.all([leader.kill(), overwrite()]);
     process.kill(asked.pid, 'SIGCONT');
@@ -165,7 +165,7 @@ async function round(ring: TorcRing, fault: Fault): Promise<number> {
   return contests.filter(({ isHit }) => isHit).length;
 }
 
-describe('a write above an attempt that is still open stays', { skip: torcOnly }, () => {
+describe('a retried write does not undo a later write when', { skip: torcOnly }, () => {
   let ring: TorcRing;
   before(async () => {
     process.env['NODE_OPTIONS'] = `--import=data:text/javascript,${encodeURIComponent(AHEAD)}`;

@@ -43,7 +43,7 @@ class Bench {
   }
 }
 
-test('no span of time has more than the rate and a burst, and each connection has one end', () => {
+test('admissions never exceed the rate plus a burst, and each connection is admitted or refused once', () => {
   for (let seed = 0; seed < 20; seed += 1) {
     const random = new SimRandom(`admission ${seed}`);
     const perSecond = 1 + random.below(500);
@@ -65,7 +65,7 @@ test('no span of time has more than the rate and a burst, and each connection ha
   }
 });
 
-test('known addresses pass a crowd of strangers, and leave them every eighth turn', () => {
+test('known addresses have priority over unknown ones, which still get every eighth admission', () => {
   const bench = new Bench(50);
   for (let i = 0; i < 100; i += 1) bench.arrive('s');
   for (let i = 0; i < 20; i += 1) bench.arrive('k');
@@ -73,7 +73,7 @@ test('known addresses pass a crowd of strangers, and leave them every eighth tur
   assert.equal(bench.admitted.map(([name]) => name).join(''), 'skkkkkkskkkkkkkskkkkkkkss');
 });
 
-test('without room a known address takes the place of the last stranger, and a stranger is refused', () => {
+test('when the queue is full, a known address displaces the newest unknown one, and unknown ones are refused', () => {
   const bench = new Bench(1);
   for (const name of ['s1', 's2', 's3']) bench.arrive(name);
   for (const name of ['s4', 'k1', 'k2', 'k3']) bench.arrive(name, false);

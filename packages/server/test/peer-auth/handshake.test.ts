@@ -59,7 +59,7 @@ function run(
   return { verdicts, lines };
 }
 
-test('one common secret is enough, wherever it stands in the files', () => {
+test('the handshake succeeds if both sides share any one secret, in any position', () => {
   const files = [[OLD], [OLD, NEW], [NEW, OLD], [NEW], [OTHER]];
   for (const ours of files) {
     for (const theirs of files) {
@@ -71,12 +71,12 @@ test('one common secret is enough, wherever it stands in the files', () => {
   }
 });
 
-test('the lines are those of docs/internals/protocols/peer-auth.md', async () => {
+test('the handshake lines match docs/internals/protocols/peer-auth.md', async () => {
   const page = await readFile(new URL('../../../../docs/internals/protocols/peer-auth.md', import.meta.url), 'utf8');
   for (const line of run({}).lines) assert.ok(page.includes(` ${line}\n`), line);
 });
 
-test('recorded lines open no other connection, in either direction', () => {
+test('replayed handshake lines are rejected in either direction', () => {
   const { lines } = run({});
   const replay = (numbers: readonly number[]) => (line: string, number: number) =>
     numbers.includes(number) ? (lines[number] as string) : line;
@@ -91,7 +91,7 @@ test('recorded lines open no other connection, in either direction', () => {
   );
 });
 
-test('a proof that is sent back is not taken', () => {
+test('a proof that is reflected to its sender is rejected', () => {
   let proof = '';
   const { verdicts } = run({ acceptor: { secrets: [OTHER] } }, (line, number) => {
     if (number === 2) proof = line.slice('PROOF '.length);
@@ -100,7 +100,7 @@ test('a proof that is sent back is not taken', () => {
   assert.equal(verdicts[0], 'wrong-secret');
 });
 
-test('with any character changed the dialer takes nobody, and the acceptor only after three sound lines', () => {
+test('any altered character fails the dialer, and also the acceptor unless it is in the last line', () => {
   for (const [changed, line] of run({ opening: { to: '*' } }).lines.entries()) {
     for (let at = 0; at < line.length; at += 1) {
       const other = `${line.slice(0, at)}${line[at] === '3' ? '4' : '3'}${line.slice(at + 1)}`;
@@ -114,7 +114,7 @@ test('with any character changed the dialer takes nobody, and the acceptor only 
   }
 });
 
-test('neither side can be talked out of its proof', () => {
+test('neither side can be downgraded to skipping the proof', () => {
   assert.equal(run({ opening: { method: 'none' } }).verdicts[1], 'no-credentials');
   assert.equal(run({ opening: { method: 'tls' }, acceptor: { methods: ['tls'] } }).verdicts[1], 'no-credentials');
   for (const skipped of [1, 3]) {
@@ -125,12 +125,12 @@ test('neither side can be talked out of its proof', () => {
   }
 });
 
-test('a new node with the secret passes, and a node that is not the one that was meant is refused', () => {
+test('a new node with the secret is accepted, and a node other than the dialed one is refused', () => {
   assert.match(run({ opening: { from: 'guest' } }).verdicts.join(), /^takes n2,takes guest$/);
   assert.deepEqual(run({ opening: { to: 'n3' } }).verdicts, ['another-node', 'another-node']);
 });
 
-test('in TLS each side has to be the node that its certificate names', () => {
+test('with TLS, each side must be the node that its certificate names', () => {
   const verdicts = (ofDialer: string | undefined, ofAcceptor: string | undefined): readonly string[] =>
     run({
       opening: { method: 'tls' },

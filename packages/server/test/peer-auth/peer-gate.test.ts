@@ -92,7 +92,7 @@ class Member implements AsyncDisposable {
   }
 }
 
-test('members meet by any method that both have, and by no other', async () => {
+test('members connect only if they have an authentication method in common', async () => {
   const both = (tls: PeerCredentials): PeerCredentials => ({ ...secret, ...tls, methods: ['tls', 'secret'] });
   const optional = (one: PeerCredentials): PeerCredentials => ({ ...one, methods: [...one.methods, 'none'] });
   const kinds = (tls: PeerCredentials): PeerCredentials[] => [
@@ -119,7 +119,7 @@ test('members meet by any method that both have, and by no other', async () => {
   }
 });
 
-test('a node with a wrong certificate gets no further than the handshake, on either side', async () => {
+test('a node with a wrong certificate fails the handshake, on either side', async () => {
   const wrong = async (name: string): Promise<readonly (readonly [PeerCredentials, RegExp])[]> => [
     [withTls(await foreign.node(name)), /not signed by a CA/],
     [withTls(await authority.node(name, { endsMs: Date.now() - DAY_MS })), /has expired/],
@@ -140,7 +140,7 @@ test('a node with a wrong certificate gets no further than the handshake, on eit
   }
 });
 
-test('a good certificate does not help a node that greets under another name', async () => {
+test('a node with a valid certificate is refused if it claims another name', async () => {
   await using n2 = new Member('n2', tls2);
   await using liar = new Member('n1', tls1, 'n3');
   assert.deepEqual([await liar.reach(n2), n2.taken], ['wrong-peer', 0]);
@@ -165,7 +165,7 @@ test('a handshake that was recorded on the wire is refused when it is replayed',
   assert.equal(await lastLine(() => sent[0] ?? ''), 'REFUSED wrong-secret');
 });
 
-test('garbage, too much and silence end their own connections, and members get through meanwhile', async () => {
+test('garbage, oversized input and silence close only their own connections, while members connect', async () => {
   const credentials = { ...secret, ...tls2, methods: ['tls', 'secret'] } as const;
   await using n1 = new Member('n1', tls1);
   await using n2 = new Member('n2', credentials);
@@ -193,7 +193,7 @@ test('garbage, too much and silence end their own connections, and members get t
   assert.equal(n2.taken, 1);
 });
 
-test('a file of secrets is read as people write it, or its fault is named', () => {
+test('a secrets file may have comments, CRLF or UTF-16, and an invalid one gives a specific error', () => {
   const written = `\uFEFF# of the ring\r\n\r\n  ${SECRET} \r\n`;
   for (const bytes of [written, Buffer.from(written, 'utf16le')]) {
     assert.deepEqual(withSecrets(bytes).secrets?.value, [SECRET]);

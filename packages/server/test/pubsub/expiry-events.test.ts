@@ -37,7 +37,7 @@ class Listener {
 }
 
 for (const { setup, commands, events } of DISCOVERIES) {
-  test(`${commands.join('; ')} after ${setup}`, async () => {
+  test(`${commands.join('; ')} sends the expected events for a key from ${setup} that has expired`, async () => {
     const listener = await Listener.open();
     await listener.eventsOf([setup], 30);
     assert.equal(await listener.eventsOf(commands, 30), events);
@@ -60,13 +60,13 @@ test('a compaction leaves an expired key to background expiry', async () => {
   assert.equal(await listener.eventsOf(['TORC.COMPACT'], SWEPT_MS), 'expired');
 });
 
-test('a write that is dropped does not report the expired value that it would have replaced', async () => {
+test('a dropped write sends no event for the expired value that it would have replaced', async () => {
   const listener = await Listener.open();
   await listener.eventsOf(['SET k v PX 10'], 30);
   assert.equal(await listener.eventsOf([`MSET k v ${'x'.repeat(70_000)} v`], SWEPT_MS), 'expired');
 });
 
-test('a key that a command has found alive is not reported, even if its time passes before the write', async () => {
+test('no expiry event is sent for a key that a command has read as live, even if it expires before the write', async () => {
   const listener = await Listener.open();
   const { keyspace, engine } = listener.world.node;
   await listener.eventsOf(['SET k v PX 60'], 30);

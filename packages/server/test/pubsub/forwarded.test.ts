@@ -29,7 +29,7 @@ const announce: Row = {
   },
 };
 
-describe('on a ring', () => {
+describe('publishing from forwarded commands', () => {
   let talk: LedTalk;
   const heard: string[] = [];
   before(async () => {

@@ -6,7 +6,7 @@ import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { Line } from '../differential/pair.ts';
 import { line, type ReplyTree } from '../differential/reply-tree.ts';
 
-test('each event is heard on exactly one node, and a message on all', { skip: torcOnly }, async () => {
+test('each keyspace event is delivered on exactly one node, and a published message on all', { skip: torcOnly }, async () => {
   await using ring = await TorcRing.start(2, undefined, '--key-scope', 'node', '--notify-keyspace-events', 'E$');
   await ring.balanced();
   const subscribers = await Promise.all(ring.ports.map((port) => Line.open(port)));

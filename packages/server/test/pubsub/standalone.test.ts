@@ -26,7 +26,7 @@ async function withEvents(options: RespWorldOptions): Promise<RespWorld> {
   return world;
 }
 
-test("messages and events wait for the commit, and another client's message does not", async () => {
+test("messages and events wait for their write's commit, and another client's message does not", async () => {
   const world = await withEvents(SLOW_DISK);
   const subscriber = await subscribed(world);
   const [writer, other] = [new PlainClient(world), new PlainClient(world)];
@@ -50,7 +50,7 @@ test('a transaction whose client has gone or wants no replies still publishes', 
   assert.deepEqual(payloads(subscriber), ['done']);
 });
 
-test('a write that a full disk rejects has no message and no event', async () => {
+test('a write that a full disk rejects sends no message and no event', async () => {
   const world = await withEvents({});
   const subscriber = await subscribed(world);
   const writer = new PlainClient(world);
@@ -112,7 +112,7 @@ async function publishMiB(world: RespWorld, channel: string, count: number): Pro
   }
 }
 
-test('a stalled subscriber is cut at 32 MiB, or at 8 MiB after a minute, and subscribers share memory', async () => {
+test('a stalled subscriber is disconnected at 32 MiB, or at 8 MiB after a minute, and buffers are shared', async () => {
   const world = await RespWorld.open();
   const [first, second] = [await subscribed(world, 'SUBSCRIBE a b'), await subscribed(world, 'SUBSCRIBE a')];
   const third = await subscribed(world, 'SUBSCRIBE c');
@@ -133,7 +133,7 @@ test('a stalled subscriber is cut at 32 MiB, or at 8 MiB after a minute, and sub
   assert.equal(world.node.broker.subscriptions.size, 1);
 });
 
-test('above the limit for all subscribers, the one that is furthest behind is cut', async () => {
+test('above the total buffer limit, the subscriber that is furthest behind is disconnected', async () => {
   const world = await RespWorld.open();
   const clients: PlainClient[] = [];
   for (const [channel, count] of [
@@ -177,7 +177,7 @@ test('a command beyond a limit subscribes to nothing and publishes nothing', asy
   assert.equal(counts.published, 2);
 });
 
-test('the events of one command are bounded, and the surplus is counted', async () => {
+test('the keyspace events of one command are limited, and the dropped ones are counted', async () => {
   const world = await RespWorld.open();
   const client = new PlainClient(world);
   const source = "local k = string.rep('k', 60000) for i = 1, 600 do redis.call('GET', k) end return 1";

@@ -67,7 +67,7 @@ test('a key expires while another key of its slot is being read', async () => {
   await readUntil(world, ['SET {t}key value PX 200'], () => world.node.engine.valueCount(0) === 1);
 });
 
-test('a key expires under a script that began after its expiry, and the script goes on', async () => {
+test('a key is deleted under a script that began after its expiry, and the script continues', async () => {
   const world = await RespWorld.open();
   await ask(world, 'SET early value PX 50', 'SET late value PX 200');
   await world.scheduler.runFor(100);

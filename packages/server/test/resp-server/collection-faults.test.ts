@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
 
-test('a full disk admits an HDEL that leaves only expiring fields, but no other write of the key', async () => {
+test('a full disk accepts an HDEL that leaves only expiring fields, but no other write of the key', async () => {
   const world = await RespWorld.open({});
   const client = new PlainClient(world);
   const ask = async (...commands: readonly string[]): Promise<string> => {

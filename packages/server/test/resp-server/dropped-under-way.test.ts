@@ -8,7 +8,7 @@ import { valueOf } from './cold-keys.ts';
 import { RespWorld } from './resp-world.ts';
 import { PlainClient } from './plain-client.ts';
 
-test('a connection that is cut for its input while a command loads its key is closed', async () => {
+test('a connection is closed if its input buffer is reclaimed while its command loads a key', async () => {
   const world = await RespWorld.open({
     cruelty: 1,
     engine: { blockBytes: 256 },

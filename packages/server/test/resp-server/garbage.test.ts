@@ -22,7 +22,7 @@ const SHARE = 20;
  */
 const SOON_MS = 100;
 
-test(`${FRAMES} mutated frames harm neither the node nor a client beside them`, async () => {
+test(`${FRAMES} mutated frames affect neither the node nor a well-behaved client`, async () => {
   const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
   const random = new SimRandom(seed).fork('garbage');
   const world = await RespWorld.open({ seed });

@@ -43,7 +43,7 @@ function reads(world: RespWorld): number {
   return world.probe.counts.get('read-on-the-pool') ?? 0;
 }
 
-test('a cold key is loaded off the turn: other clients are served meanwhile, and a second read needs no disk', async () => {
+test('a cold key is loaded asynchronously while other clients are served, and is then cached', async () => {
   const world = await coldWorld();
   const [cold, other] = [new PlainClient(world), new PlainClient(world)];
   cold.send('GET k7');
@@ -62,7 +62,7 @@ test('a cold key is loaded off the turn: other clients are served meanwhile, and
   assert.equal(reads(world), before);
 });
 
-test('cold keys of one pipeline are fetched side by side, not one after the other', async () => {
+test('the cold keys of one pipeline are loaded concurrently', async () => {
   const world = await coldWorld();
   const client = new PlainClient(world);
   const began = world.scheduler.nowMs();
@@ -76,7 +76,7 @@ test('cold keys of one pipeline are fetched side by side, not one after the othe
   );
 });
 
-test('pipelines over cold and warm keys, cut anywhere, are answered in order, and a command counts once', async () => {
+test('pipelines over cold and warm keys, split at any byte, are answered in order and counted once', async () => {
   for (const options of [ON_THE_POOL, IN_THE_TURN]) {
     for (let seed = 1; seed <= 6; seed += 1) {
       const world = await coldWorld({ ...options, seed });
@@ -129,7 +129,7 @@ function draw(random: SimRandom, model: Map<string, string>, n: number): { comma
   return { command: `DEL ${several.join(' ')}`, answer: String(removed) };
 }
 
-test('a DEL of several keys happens in one moment, after all of them have been loaded', async () => {
+test('a DEL of several cold keys is atomic, and runs after all of them are loaded', async () => {
   const world = await coldWorld();
   const [deleter, watcher] = [new PlainClient(world), new PlainClient(world)];
   watcher.send('GET k1', 'GET k3');
@@ -148,7 +148,7 @@ test('a DEL of several keys happens in one moment, after all of them have been l
   assert.deepEqual(deleter.replies, ['3', '2']);
 });
 
-test('a client that sends and closes its side while it is loaded is answered before the connection ends', async () => {
+test('a client that half-closes during a key load is answered before the connection ends', async () => {
   const world = await coldWorld();
   const client = new PlainClient(world);
   client.send('GET k1', 'GET k2', 'SET k3 new', 'DEL k4 k5', 'PING');
@@ -159,7 +159,7 @@ test('a client that sends and closes its side while it is loaded is answered bef
   assert.ok(client.socket.ended);
 });
 
-test('a client that goes away while it is loaded leaves nothing behind, and what it asked for is not done', async () => {
+test('a client that disconnects during a key load is cleaned up, and its commands do not run', async () => {
   const world = await coldWorld();
   const [gone, other] = [new PlainClient(world), new PlainClient(world)];
   gone.send('SET k1 new', 'DEL k2 k3');
@@ -172,7 +172,7 @@ test('a client that goes away while it is loaded leaves nothing behind, and what
   assert.equal(world.server.info.connections(), 2, 'the one that filled the world, and the other');
 });
 
-test('a server that closes answers commands that load, refuses those behind them, and the node lets go of its disk', async () => {
+test('shutdown answers commands that are loading keys, and rejects those queued behind them', async () => {
   for (const afterMs of [1, LOAD_MS - 1, LOAD_MS + 1, 2 * LOAD_MS + 1]) {
     const world = await coldWorld();
     const clients = Array.from({ length: 4 }, () => new PlainClient(world));
@@ -195,7 +195,7 @@ test('a server that closes answers commands that load, refuses those behind them
   }
 });
 
-test('what a client sends while it is loaded waits in the socket, and is answered afterwards', async () => {
+test('input that arrives during a key load stays in the socket, and is answered afterwards', async () => {
   const world = await coldWorld();
   const client = new PlainClient(world);
   client.send('GET k1');
@@ -212,10 +212,10 @@ test('what a client sends while it is loaded waits in the socket, and is answere
 });
 
 for (const [where, options] of [
-  ['on the pool', ON_THE_POOL],
-  ['in the turn', IN_THE_TURN],
+  ['on the thread pool', ON_THE_POOL],
+  ['on the main thread', IN_THE_TURN],
 ] as const) {
-  test(`a damaged block read ${where} is answered DAMAGED, by every command, which then has done nothing`, async () => {
+  test(`every command that reads a damaged block ${where} gets DAMAGED, and has no effect`, async () => {
     const world = await coldWorld(options);
     const client = new PlainClient(world);
     const damaged = await damageOneBlock(world);
@@ -231,7 +231,7 @@ for (const [where, options] of [
     assert.equal(world.stopped, undefined);
   });
 
-  test(`a disk that does not answer ${where} is answered IOERR, and asked again by the next command`, async () => {
+  test(`a failed disk read ${where} gives IOERR, and the next command reads again`, async () => {
     const world = await coldWorld(options);
     const client = new PlainClient(world);
     world.disk.faults.failAlways('read');

@@ -10,7 +10,7 @@ async function worldWithPassword(): Promise<RespWorld> {
   return world;
 }
 
-test('a connection without a user ends after ten seconds, however busy it is; also after RESET', async () => {
+test('an unauthenticated connection is closed after ten seconds, even if active, and also after RESET', async () => {
   const world = await worldWithPassword();
   const [stranger, known, reset] = [new PlainClient(world), new PlainClient(world), new PlainClient(world)];
   for (const client of [known, reset]) client.send('AUTH p');
@@ -27,7 +27,7 @@ test('a connection without a user ends after ten seconds, however busy it is; al
   assert.deepEqual(ended(), [true, false, true]);
 });
 
-test('a pool that resets and logs in again and again never reaches the limit on bytes', async () => {
+test('repeated RESET and AUTH never reach the input limit for unauthenticated clients', async () => {
   const world = await worldWithPassword();
   const client = new PlainClient(world);
   for (let round = 0; round < 1000; round += 1) {
@@ -37,7 +37,7 @@ test('a pool that resets and logs in again and again never reaches the limit on 
   assert.equal(client.replies.length, 3000);
 });
 
-test('a pipeline of guesses gets a reply a second, by AUTH or HELLO, and a right password none later', async () => {
+test('pipelined wrong passwords, by AUTH or HELLO, are throttled, and a correct one is not delayed', async () => {
   const world = await worldWithPassword();
   const [guesser, known] = [new PlainClient(world), new PlainClient(world)];
   guesser.send(...Array.from({ length: 100 }, (_, at) => (at % 2 === 0 ? 'AUTH x' : 'HELLO 2 AUTH default x')));
@@ -48,7 +48,7 @@ test('a pipeline of guesses gets a reply a second, by AUTH or HELLO, and a right
   assert.deepEqual(known.replies, ['OK']);
 });
 
-test('a connection that waits for its password is served when the password is removed', async () => {
+test('an unauthenticated connection is served once the password is removed', async () => {
   const world = await worldWithPassword();
   const client = new PlainClient(world);
   await world.server.info.access.users.setUser('default', ['nopass']);

@@ -117,7 +117,7 @@ test('a large command in a script continues over many turns', async () => {
   assert.ok(largestTurn() < 1500, `${largestTurn()} page lookups in one turn`);
 });
 
-test('medium commands of many clients are spread over turns', async () => {
+test('medium-sized commands of many clients are spread over several event-loop turns', async () => {
   const world = await RespWorld.open();
   for (let n = 0; n < 4; n += 1) await ask(world, `RPUSH list ${words(1000, () => 'e'.repeat(400))}`);
   const lookupsBefore = world.node.pageLookups;
@@ -141,7 +141,7 @@ for (const [clockName, workerRuns] of [
   ['monotonicMs', undefined],
   ['cpuMs', 1],
 ] as const) {
-  const title = clockName === 'cpuMs' ? 'uses much CPU time is long' : 'waits for a core is not long';
+  const title = clockName === 'cpuMs' ? 'uses much CPU time moves to a worker' : 'only waits for a core stays inline';
   test(`a script that ${title}`, async () => {
     const world = await RespWorld.open();
     const { clock, node } = world;
@@ -162,7 +162,7 @@ for (const [order, queue] of [
   ['before', ['PERSIST k', 'ZUNIONSTORE out 2 a b']],
   ['after', ['ZUNIONSTORE out 2 a b', 'PERSIST k']],
 ] as const) {
-  test(`a key that a reader has found expired is not revived by a PERSIST ${order} a long command`, async () => {
+  test(`a key that a reader saw expired is not revived by a PERSIST ${order} a long command`, async () => {
     const world = await worldWithSets();
     await ask(world, 'SET k v PX 10');
     const client = start(world, 'MULTI', ...queue, 'EXEC');
@@ -232,7 +232,7 @@ for (const [kind, command, reply] of [
   });
 }
 
-test('a command that runs without a leader does not apply what it has prepared under one', async () => {
+test('a command that runs leaderless does not reuse work that it prepared as leader', async () => {
   const world = await RespWorld.open();
   const { info } = world.server;
   const runner = new ForwardedRunner(info, info.table);

@@ -36,7 +36,7 @@ class Watched {
   }
 }
 
-test('a command that waits for the disk is shown once', async () => {
+test('MONITOR shows a command once, even if it waits for the disk', async () => {
   const watched = await Watched.open({ cruelty: 1, engine: { blockBytes: 256 } });
   await watched.ask(watched.client, ...Array.from({ length: 40 }, (_, n) => `SET k${n} ${valueOf(n)}`));
   await watched.world.scheduler.settle(watched.world.node.flush());
@@ -47,7 +47,7 @@ test('a command that waits for the disk is shown once', async () => {
   ]);
 });
 
-test('a script is shown before its commands, and they are shown once, however often it is started', async () => {
+test('MONITOR shows a script before its commands, and each of them once despite restarts', async () => {
   for (const always of [[], ['script-runs-long']] as const) {
     const watched = await Watched.open({ always, engine: { blockBytes: 256 } });
     await watched.ask(watched.client, 'SET cold 1');
@@ -61,7 +61,7 @@ test('a script is shown before its commands, and they are shown once, however of
   }
 });
 
-test('no password is shown', async () => {
+test('MONITOR shows no password', async () => {
   const watched = await Watched.open();
   await watched.ask(watched.monitor, 'MONITOR');
   const lines = await watched.linesOf(
@@ -79,7 +79,7 @@ test('no password is shown', async () => {
   assert.doesNotMatch(lines.join(), /secret/);
 });
 
-test('a long line is cut, and a monitor that does not read is disconnected', async () => {
+test('a long line is truncated, and a monitor that does not read is disconnected', async () => {
   const watched = await Watched.open();
   const { monitor, world } = watched;
   await watched.ask(monitor, 'MONITOR');
@@ -98,7 +98,7 @@ test('a long line is cut, and a monitor that does not read is disconnected', asy
   assert.equal(world.server.info.monitors.any, false);
 });
 
-test('it needs the right to read everything, for as long as it lasts', async () => {
+test('MONITOR needs permission to read every key, and ends if that is revoked', async () => {
   const watched = await Watched.open();
   const { client, monitor } = watched;
   await watched.ask(client, 'ACL SETUSER u on nopass +@all ~app:*');
@@ -113,7 +113,7 @@ test('it needs the right to read everything, for as long as it lasts', async () 
   assert.ok(monitor.socket.destroyed);
 });
 
-test('RESET ends it', async () => {
+test('RESET ends MONITOR', async () => {
   const watched = await Watched.open();
   assert.match((await watched.ask(watched.monitor, 'MONITOR', 'CLIENT INFO'))[1] ?? '', / flags=O /);
   await watched.ask(watched.monitor, 'RESET');

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { RespWorld } from './resp-world.ts';
 import { PlainClient } from './plain-client.ts';
 
-test('bits that are as they were do not bring the value to the log again', async () => {
+test('setting bits to their current values writes nothing to the log', async () => {
   const world = await RespWorld.open();
   const client = new PlainClient(world);
   const written = async (command: string): Promise<number> => {

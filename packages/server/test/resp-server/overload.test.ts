@@ -79,7 +79,7 @@ function goodput(answers: readonly Answer[], second: number): number {
   return (due.filter(({ reply, tookMs }) => !REFUSAL.test(reply) && tookMs <= 200).length * COMMAND_MS) / 1000;
 }
 
-test('at three times capacity goodput holds, refusals come early and change nothing, and calm returns', async () => {
+test('at three times capacity, goodput holds, rejections are fast and have no effect, and the node recovers', async () => {
   const world = await open(BUDGET_MS);
   const answers = await openLoop(world, [0.5, 3, 3, 0.5, 0.5]);
   const refusals = answers.filter(({ reply }) => REFUSAL.test(reply));
@@ -92,7 +92,7 @@ test('at three times capacity goodput holds, refusals come early and change noth
   assert.deepEqual(world.server.info.overloaded, { node: refusals.length, ring: 0 });
 });
 
-test('a flood that would take the node to refuse stays in the socket, and most of the time goes into commands', async () => {
+test('a flood that is costly to reject is left in the socket, so most commands still run', async () => {
   const world = await open(BUDGET_MS);
   world.server.info.stats.overloaded = (_command, calls): void => world.clock.block(calls * COMMAND_MS);
   const client = new PlainClient(world);
@@ -104,13 +104,13 @@ test('a flood that would take the node to refuse stays in the socket, and most o
   assert.ok(refusedShare > 0.1 && refusedShare < 0.4, String(refusedShare));
 });
 
-test('without a budget the same load is refused nothing, and answered too late', async () => {
+test('without a latency budget, overload rejects nothing, and replies come too late', async () => {
   const answers = await openLoop(await open(0), [3, 3]);
   assert.ok(answers.every(({ reply }) => /^\d+$/.test(reply)));
   assert.ok(goodput(answers, 1) < 0.1);
 });
 
-test('a pipeline within the budget is not refused, nor a client that waits for its replies beside a flood', async () => {
+test('a pipeline within the budget is not rejected, nor is a sequential client during a flood', async () => {
   const world = await open(BUDGET_MS);
   const [patient, flood] = [new PlainClient(world), new PlainClient(world)];
   const burst = repeated(150, () => 'SET a 1');
@@ -122,7 +122,7 @@ test('a pipeline within the budget is not refused, nor a client that waits for i
   assert.ok(flood.replies.some((reply) => REFUSAL.test(reply)));
 });
 
-test('a command that arrives slowly has not waited', async () => {
+test('the time that a command takes to arrive does not count against the budget', async () => {
   const world = await open(BUDGET_MS);
   const client = new PlainClient(world);
   for (const byte of wire(['SET a 1'])) {
@@ -134,7 +134,7 @@ test('a command that arrives slowly has not waited', async () => {
 
 const SLOW = repeated(300, () => 'PING');
 
-test('late commands that set up the connection run, in their order; broken input is still named', async () => {
+test('connection commands run in order past the budget, and malformed input still gets its error', async () => {
   const world = await open(BUDGET_MS);
   const client = new PlainClient(world);
   const replies = await ask(world, [...SLOW, 'SET a 1', 'SELECT 1', 'GET', 'WATCH a', 'GET a', 'ECHO e'], client);
@@ -145,7 +145,7 @@ test('late commands that set up the connection run, in their order; broken input
   assert.match(client.replies.at(-1) ?? '', /does not end with CRLF/);
 });
 
-test('a transaction runs whole or not at all, wherever the budget ends', async () => {
+test('a transaction runs completely or not at all, wherever the budget runs out', async () => {
   const world = await open(BUDGET_MS);
   const outcomes = new Set<boolean>();
   const transaction = ['MULTI', ...repeated(10, () => 'INCR a'), 'EXEC'];
@@ -163,7 +163,7 @@ test('a transaction runs whole or not at all, wherever the budget ends', async (
   assert.deepEqual(await ask(world, ['GET a']), ['nothing']);
 });
 
-test('a client that waits for its replies keeps its whole budget after a refusal', async () => {
+test('a sequential client has its full budget again after a rejection', async () => {
   const world = await open(BUDGET_MS);
   const client = new PlainClient(world);
   const sets = repeated(300, () => 'SET a 1');
@@ -171,7 +171,7 @@ test('a client that waits for its replies keeps its whole budget after a refusal
   assert.deepEqual(new Set(await ask(world, sets.slice(0, 150), client)), new Set(['OK']));
 });
 
-test('while the disk stalls, a connection that waits for it begins no more writes', async () => {
+test('while the disk stalls, a connection that waits for it starts no more writes', async () => {
   const world = await open(BUDGET_MS);
   const client = new PlainClient(world);
   const { server } = world;
@@ -199,7 +199,7 @@ test('a client that has turned replies off is not refused', async () => {
   assert.deepEqual(await ask(world, ['GET a'], client), ['400']);
 });
 
-test('a key that comes to stand where another stood in the input has its own hash', async () => {
+test('queued SETs keep their own keys when the input buffer is reused at the same offsets', async () => {
   const world = await RespWorld.open({ latencyBudgetMs: 60_000, seed: 1 });
   // Only the PINGs take time, so the SETs queue behind them and then run in one event-loop turn.
   world.server.info.stats.ran = ({ name }): void => world.clock.block(name === 'ping' ? COMMAND_MS : 0);

@@ -33,7 +33,7 @@ async function assertSound(world: RespWorld, limitMs = 10_000): Promise<void> {
 }
 
 for (const cruelty of [0, 1]) {
-  test(`one SET on an idle connection is answered, synced ${cruelty === 0 ? 'in the turn' : 'on the pool'}`, async () => {
+  test(`a SET on an idle connection is answered after its ${cruelty === 0 ? 'inline' : 'thread-pool'} sync`, async () => {
     const world = await RespWorld.open({ cruelty });
     const client = world.connect();
     for (let n = 1; n <= 5; n += 1) {
@@ -46,7 +46,7 @@ for (const cruelty of [0, 1]) {
   });
 }
 
-test('a refused SET answers DISKFULL though a DEL of another client commits next in the same turn', async () => {
+test("a rejected SET gets DISKFULL even if another client's DEL commits later in the same turn", async () => {
   for (const cruelty of [0, 1]) {
     const world = await RespWorld.open({ cruelty });
     const [one, other] = [world.connect(), world.connect()];
@@ -63,7 +63,7 @@ test('a refused SET answers DISKFULL though a DEL of another client commits next
   }
 });
 
-test('a SET refused by the ceiling write of a DEL of another client answers DISKFULL; the DEL is done', async () => {
+test("a SET gets DISKFULL if another client's DEL forces a stamp ceiling write, and the DEL succeeds", async () => {
   const world = await RespWorld.open(SLOW_POOL);
   const [one, other] = [world.connect(), world.connect()];
   other.send(set('b'));
@@ -83,7 +83,7 @@ test('a SET refused by the ceiling write of a DEL of another client answers DISK
   assert.deepEqual(codes(other), ['OK', '1', 'nothing']);
 });
 
-test('SET; DEL of nothing; GET in one chunk are answered across a write of the stamp ceiling', async () => {
+test('a pipelined SET, no-op DEL and GET are answered across a write of the stamp ceiling', async () => {
   for (const cruelty of [0, 1]) {
     const world = await RespWorld.open({ cruelty });
     const client = world.connect();
@@ -102,7 +102,7 @@ test('SET; DEL of nothing; GET in one chunk are answered across a write of the s
   }
 });
 
-test('connections that only read, and stopped because too much waits for a sync, go on', async () => {
+test('readers that are paused by a large unsynced batch resume after the sync', async () => {
   const world = await RespWorld.open(SLOW_POOL);
   const [writer, reader, idle] = [world.connect(), world.connect(), world.connect()];
   reader.send(get('nokey'));
@@ -122,7 +122,7 @@ test('connections that only read, and stopped because too much waits for a sync,
   await assertSound(world);
 });
 
-test('a reader whose replies wait beyond 256 KiB is stopped, and goes on when they have left', async () => {
+test('a reader is paused above 256 KiB of pending replies, and resumes once they are sent', async () => {
   const world = await RespWorld.open(SLOW_POOL);
   const [writer, reader] = [world.connect(), world.connect()];
   writer.send(set('first'));
@@ -136,7 +136,7 @@ test('a reader whose replies wait beyond 256 KiB is stopped, and goes on when th
   await assertSound(world);
 });
 
-test('a client that does not read is stopped, and gets everything when it does', async () => {
+test('a client that does not read is paused, and gets every reply once it reads', async () => {
   const world = await RespWorld.open();
   const client = world.connect(1000);
   client.send(set('big', 100 * 1024));
@@ -154,7 +154,7 @@ test('a client that does not read is stopped, and gets everything when it does',
   assert.ok(client.socket.takenBytes > 50 * 100 * 1024);
 });
 
-test('what stopped behind a refused command at 256 KiB is neither lost nor answered wrongly', async () => {
+test('commands paused at 256 KiB of replies behind a rejected write are all answered correctly', async () => {
   for (const tail of [0, 3, 400]) {
     const world = await RespWorld.open(SLOW_POOL);
     const client = world.connect();
@@ -172,7 +172,7 @@ test('what stopped behind a refused command at 256 KiB is neither lost nor answe
   }
 });
 
-test('a server that closes answers what is under way, makes it durable, and ends every connection', async () => {
+test('shutdown answers running commands, makes their writes durable, and closes every connection', async () => {
   for (const cruelty of [0, 1]) {
     const world = await RespWorld.open({ cruelty, disk: { faults: { laterMs: [50, 50] } } });
     const [held, idle, late] = [world.connect(), world.connect(), world.connect()];
@@ -192,7 +192,7 @@ test('a server that closes answers what is under way, makes it durable, and ends
   }
 });
 
-test('a client that sends and closes its side at once is answered before the connection ends', async () => {
+test('a client that half-closes right after sending is answered before the connection ends', async () => {
   for (const cruelty of [0, 1]) {
     const world = await RespWorld.open({ cruelty });
     const client = world.connect();
@@ -204,7 +204,7 @@ test('a client that sends and closes its side at once is answered before the con
   }
 });
 
-test('when the disk fails no reply to what was not synced leaves, and every connection is cut', async () => {
+test('after a failed sync, no unsynced write is acknowledged, and every connection is closed', async () => {
   for (const cruelty of [0, 1]) {
     const world = await RespWorld.open({ cruelty });
     const [client, idle] = [world.connect(), world.connect()];

@@ -31,7 +31,7 @@ function fieldOf(info: string, name: string): string | undefined {
   return new RegExp(`^${name}:(.*)\r$`, 'm').exec(info)?.[1];
 }
 
-test('SCAN skips deleted keys up to a limit of their own', async () => {
+test('SCAN has a separate limit on the deleted keys that one page skips', async () => {
   const { ask } = await open();
   const scanAfterDeleting = async (count: number): Promise<{ pages: number; kept: number }> => {
     await ask(`MSET ${words(count, (n) => `gone${n} v`)}`, `DEL ${words(count, (n) => `gone${n}`)}`);
@@ -44,7 +44,7 @@ test('SCAN skips deleted keys up to a limit of their own', async () => {
   assert.deepEqual(await scanAfterDeleting(17_000), { pages: 2, kept: 3 });
 });
 
-test('a collection that Redis keeps compact is scanned in one page, and a larger one is not', async () => {
+test('a collection within the compact encoding limits of Redis is scanned in one page, and a larger one is not', async () => {
   const { ask } = await open();
   const text = (bytes: number) => (n: number) => `e${n}`.padEnd(bytes, 'x');
   for (const [add, scan, isWhole] of [

@@ -38,7 +38,7 @@ test(`${RUNS} runs from fresh seeds: every command is answered once, in order, a
   assert.ok(replies > RUNS * 50, `${replies} replies`);
 });
 
-test('the same seed is the same run', async () => {
+test('the same seed reproduces the same run', async () => {
   for (let seed = FIRST_SEED; seed < FIRST_SEED + 5; seed += 1) {
     assert.deepEqual(await RespRun.run(seed), await RespRun.run(seed), `seed ${seed}`);
   }

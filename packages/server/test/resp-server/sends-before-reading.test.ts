@@ -27,7 +27,7 @@ async function drainAll(world: RespWorld, client: PlainClient, replies: number):
   await world.scheduler.runUntil(() => client.replies.length >= replies, 60_000);
 }
 
-test('a pipeline whose replies are larger is read whole before any reply is taken, and answered whole', async () => {
+test('a pipeline with large replies is read completely before the client reads, and is fully answered', async () => {
   const world = await RespWorld.open();
   const client = new PlainClient(world, CHUNK_BYTES);
   const key = 'p'.repeat(150);
@@ -44,7 +44,7 @@ test('a pipeline whose replies are larger is read whole before any reply is take
   assert.ok(world.server.info.unfinished.bytes + world.server.info.unsent.bytes <= 4096, 'nothing large is kept');
 });
 
-test('replies that are short but many are made while they take less memory than the commands', async () => {
+test('commands with short replies keep running while the replies use less memory than the input', async () => {
   const world = await RespWorld.open();
   const client = new PlainClient(world, CHUNK_BYTES);
   const count = 60_000;
@@ -57,7 +57,7 @@ test('replies that are short but many are made while they take less memory than 
   assert.deepEqual(world.cuts, []);
 });
 
-test('a client that sends without end and takes nothing is ended, and the log says why', async () => {
+test('a client that keeps sending and never reads is disconnected, and the reason is logged', async () => {
   const world = await RespWorld.open();
   const client = new PlainClient(world, CHUNK_BYTES);
   client.send(`SET k ${'v'.repeat(60_000)}`);
@@ -78,7 +78,7 @@ test('a client that sends without end and takes nothing is ended, and the log sa
   assert.equal(world.server.info.unsent.cutOff, 1);
 });
 
-test('a client that takes its replies slowly is not ended, however much it sends', async () => {
+test('a client that reads slowly is not disconnected, however much it sends', async () => {
   const world = await RespWorld.open();
   const client = new PlainClient(world, CHUNK_BYTES);
   const count = 500;

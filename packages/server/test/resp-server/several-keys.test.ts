@@ -40,7 +40,7 @@ async function ask(world: RespWorld, client: PlainClient, command: string): Prom
   return client.replies.at(-1) as string;
 }
 
-test('every command over several cold keys does the whole of it', async () => {
+test('multi-key commands work when all their keys are on disk', async () => {
   const world = await coldWorld();
   const client = new PlainClient(world);
   for (const [command, reply] of [
@@ -64,7 +64,7 @@ test('every command over several cold keys does the whole of it', async () => {
   }
 });
 
-test('a transaction over cold keys stops its own connection only, and runs in one turn', async () => {
+test('a transaction over cold keys pauses only its own connection, and runs in one turn', async () => {
   const world = await coldWorld();
   const [client, other] = [new PlainClient(world), new PlainClient(world)];
   client.send(
@@ -89,7 +89,7 @@ test('a transaction over cold keys stops its own connection only, and runs in on
   assert.equal(exec, `[${length0}, ${length1}, OK, OK, OK, ${valueOf(2)}, ${notNumber}]`);
 });
 
-test('a watched cold key that another client wrote while EXEC waited for the disk keeps it from running', async () => {
+test('EXEC aborts if another client writes a watched key while it waits for the disk', async () => {
   const world = await coldWorld();
   const [client, other] = [new PlainClient(world), new PlainClient(world)];
   for (const [changed, result] of [
@@ -107,7 +107,7 @@ test('a watched cold key that another client wrote while EXEC waited for the dis
   }
 });
 
-test('damage under one of the keys is the answer, and nothing of the transaction was done', async () => {
+test('a transaction with one damaged key gets DAMAGED, and writes nothing', async () => {
   const world = await coldWorld();
   const client = new PlainClient(world);
   const table = world.disk.list('').find((name) => name.startsWith('table-')) as string;

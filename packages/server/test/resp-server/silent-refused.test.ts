@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { RespWorld } from './resp-world.ts';
 import { PlainClient } from './plain-client.ts';
 
-test('a command whose reply is switched off gets no DISKFULL either', async () => {
+test('under CLIENT REPLY OFF, a rejected write sends no DISKFULL error', async () => {
   const world = await RespWorld.open();
   const client = new PlainClient(world);
   client.send('SET b 1');
@@ -18,7 +18,7 @@ test('a command whose reply is switched off gets no DISKFULL either', async () =
   assert.equal(codes.length, 2, 'one for CLIENT REPLY ON and one for GET');
 });
 
-test('a command whose reply is skipped gets no DISKFULL either', async () => {
+test('under CLIENT REPLY SKIP, a rejected write sends no DISKFULL error', async () => {
   const world = await RespWorld.open();
   const client = new PlainClient(world);
   client.send('SET b 1');

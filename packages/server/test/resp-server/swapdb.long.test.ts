@@ -64,7 +64,7 @@ test('a key that is written while the swap reads the disk is swapped, too', asyn
   assert.deepEqual(replies, ['0', 'OK', '41', '1', valueOf(7)]);
 });
 
-test('a power cut leaves all keys on one side, and after the reply on the new one', async () => {
+test('SWAPDB is atomic across a power failure, and durable once it has replied', async () => {
   const { world, client } = await coldWorld();
   client.send('SWAPDB 0 1');
   const images: DiskImage[] = [];
@@ -81,14 +81,14 @@ test('a power cut leaves all keys on one side, and after the reply on the new on
   assert.deepEqual(found, new Set(['40 0', '0 40']));
 });
 
-test('on a full disk nothing is swapped, and the reply says so', async () => {
+test('on a full disk SWAPDB fails and swaps nothing', async () => {
   const { world, client } = await coldWorld();
   world.fill(0);
   assert.match((await ask(world, client, 'SWAPDB 0 1')).join(), /DISKFULL/);
   assert.deepEqual(await ask(world, client, 'DBSIZE', 'GET k7'), ['40', valueOf(7)]);
 });
 
-test('databases beyond the limit are refused whole', async () => {
+test('SWAPDB of databases over the size limit fails and swaps nothing', async () => {
   const world = await RespWorld.open();
   const client = new PlainClient(world);
   const pairs = (from: number): string => Array.from({ length: 16_385 }, (_, n) => `${from + n} v`).join(' ');
@@ -98,7 +98,7 @@ test('databases beyond the limit are refused whole', async () => {
   assert.equal(after, before);
 });
 
-test('it needs both databases, and the right to every key', async () => {
+test('SWAPDB needs permission for both databases and for every key', async () => {
   const world = await RespWorld.open();
   const client = new PlainClient(world);
   const verdict = async (rules: string): Promise<string | undefined> =>

@@ -51,7 +51,7 @@ function echoes(name: string, count: number): string[] {
   return Array.from({ length: count }, (_, n) => `ECHO ${name}-${n}`);
 }
 
-test('a long pipeline is spread over turns, and answered whole and in order', async () => {
+test('a long pipeline is spread over event-loop turns, and answered completely and in order', async () => {
   const world = await RespWorld.open();
   const turns = watchTurns(world);
   const client = new PlainClient(world);
@@ -65,7 +65,7 @@ test('a long pipeline is spread over turns, and answered whole and in order', as
   assertBounded(turns, 1000);
 });
 
-test('writes of a long pipeline are committed turn by turn: the first are answered before the last have run', async () => {
+test('the writes of a long pipeline are committed per turn, so the first are answered before the last run', async () => {
   const world = await RespWorld.open({ cruelty: 0, disk: { faults: { nowMs: 0 } } });
   const turns = watchTurns(world);
   const client = new PlainClient(world);
@@ -78,7 +78,7 @@ test('writes of a long pipeline are committed turn by turn: the first are answer
   assertBounded(turns, 500);
 });
 
-test('clients that all send more than a turn takes are served in rotation, and one who sends little is not kept waiting', async () => {
+test('clients with long pipelines are served round-robin, and do not starve a client with one command', async () => {
   const world = await RespWorld.open();
   const turns = watchTurns(world);
   const clients = Array.from({ length: 10 }, () => new PlainClient(world));
@@ -100,7 +100,7 @@ test('clients that all send more than a turn takes are served in rotation, and o
   assertBounded(turns, 10 * 400 + 1);
 });
 
-test('a command that arrives in the middle of a long pipeline is answered before more than one share of that runs', async () => {
+test("a new command waits for at most one turn's share of another client's long pipeline", async () => {
   const world = await RespWorld.open();
   watchTurns(world);
   const busy = new PlainClient(world);
@@ -117,7 +117,7 @@ test('a command that arrives in the middle of a long pipeline is answered before
   assert.ok(busy.replies.length < 3000);
 });
 
-test('a client that stopped for the turn and closes its side is answered before the connection ends', async () => {
+test('a client that half-closes while it waits for its turn is answered before the connection ends', async () => {
   const world = await RespWorld.open();
   watchTurns(world);
   const client = new PlainClient(world);
@@ -127,7 +127,7 @@ test('a client that stopped for the turn and closes its side is answered before 
   assert.equal(client.replies.length, 200);
 });
 
-test('a server that closes while clients wait for their turn tells them what was not begun, and ends them', async () => {
+test('shutdown rejects the commands that wait for their turn, and closes their connections', async () => {
   const world = await RespWorld.open();
   watchTurns(world);
   const clients = Array.from({ length: 5 }, () => new PlainClient(world));
@@ -145,7 +145,7 @@ test('a server that closes while clients wait for their turn tells them what was
   assert.ok(clients.every(({ socket }) => socket.ended));
 });
 
-test('a client that goes away while it waits for its turn leaves nothing behind', async () => {
+test('a client that disconnects while it waits for its turn is cleaned up', async () => {
   const world = await RespWorld.open();
   watchTurns(world);
   const [gone, other] = [new PlainClient(world), new PlainClient(world)];

@@ -18,7 +18,7 @@ function restarted(world: RespWorld): Promise<RespWorld> {
   return RespWorld.open({ hasLedger: false, disk: { image: world.disk.snapshot('dropped') } });
 }
 
-test('an example shows bounded, escaped keys and no values, and survives a restart', async () => {
+test('a recorded multi-slot example has truncated, escaped keys and no values, and survives a restart', async () => {
   const world = await RespWorld.open({ hasLedger: false });
   await run(world, 'MULTI', 'SELECT 2', `APPEND \x1b[2J\n\xff secret`, `APPEND ${'k'.repeat(1000)} secret`, 'EXEC');
   const { uses } = (await restarted(world)).node;
@@ -27,7 +27,7 @@ test('an example shows bounded, escaped keys and no values, and survives a resta
   assert.equal(uses.of(0).verdict, 'safe');
 });
 
-test('frequent uses are sampled, and the first one after a clearing is recorded', async () => {
+test('frequent multi-slot uses are sampled, and the first one after a reset is recorded', async () => {
   const world = await RespWorld.open({ hasLedger: false });
   const example = (): string | undefined => world.node.uses.of(0).losesAtomicity?.example;
   await run(world, ...Array.from({ length: 1000 }, (_, n) => `MGET a b${n + 1}`));
@@ -39,7 +39,7 @@ test('frequent uses are sampled, and the first one after a clearing is recorded'
   assert.equal(example(), "EXISTS with keys 'a' and 'b'");
 });
 
-test('after a release that keeps no record has run, the databases are unknown until they are cleared', async () => {
+test('after a release without the record has run, multi-slot use is unknown until it is cleared', async () => {
   const old = await RespWorld.open({ hasLedger: false });
   old.node.engine.setState(STATE_BOOT, old.node.identity.boot + 1);
   const world = await restarted(await restarted(old));
@@ -49,7 +49,7 @@ test('after a release that keeps no record has run, the databases are unknown un
   assert.deepEqual([uses.of(0).verdict, uses.of(1).verdict], ['safe', 'unknown']);
 });
 
-test('a damaged record makes the databases unknown, and does not stop the node', async () => {
+test('a damaged record makes multi-slot use unknown, and does not stop the node', async () => {
   const world = await RespWorld.open({ hasLedger: false });
   await run(world, 'RENAME a b');
   world.disk.flipBit(USES_FILE, 20, 0);

@@ -84,9 +84,9 @@ const GENERIC_ROWS = rowsOf(GENERIC).filter(({ group }) => group !== 'string' &&
 
 for (const row of ROWS) {
   const suite = suiteOf(row.name);
-  if (suite === undefined && row.keys[0] > 0) test(`${row.name} waits for a string`, () => checkOnStrings(row));
+  if (suite === undefined && row.keys[0] > 0) test(`the reply of ${row.name} waits for the sync of a string that it uses`, () => checkOnStrings(row));
   if (suite !== undefined || GENERIC_ROWS.includes(row))
-    test(`${row.name} waits for a collection`, () => checkOnCollections(row, suite ?? GENERIC));
+    test(`the reply of ${row.name} waits for the sync of a collection that it uses`, () => checkOnCollections(row, suite ?? GENERIC));
 }
 
 async function checkOnStrings(row: Command): Promise<void> {

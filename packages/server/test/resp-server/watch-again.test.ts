@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { RespWorld } from './resp-world.ts';
 import { PlainClient } from './plain-client.ts';
 
-test('one key may be watched again and again', async () => {
+test('watching one key repeatedly does not reach the limit on watched keys', async () => {
   const world = await RespWorld.open();
   const client = new PlainClient(world);
   // Simulates a client that watches the same key 70,000 times without ever running a transaction.

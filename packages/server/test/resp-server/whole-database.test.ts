@@ -53,7 +53,7 @@ const MODES: Readonly<Record<string, RespWorldOptions>> = {
 };
 
 for (const [mode, options] of Object.entries(MODES)) {
-  describe(mode, () => {
+  describe(`whole-database commands, run ${mode}`, () => {
     test("the commands see stored keys in memory and on disk, changed by the transaction's own writes", async () => {
       const world = await RespWorld.open({ ...options, hasLedger: false, engine: { blockBytes: 256 } });
       const keys = new Set<string>();

@@ -34,7 +34,7 @@ test('the dot that TORC.PUT returns within EXEC is the stored one', async () => 
   assert.equal(dot.exec(exec ?? '')?.[0] ?? assert.fail(), dot.exec(siblings ?? '')?.[0]);
 });
 
-test('an attempt that needs the disk leaves no write and no statistics', async () => {
+test('an attempt that is abandoned for a disk read leaves no write and no statistics', async () => {
   const world = await RespWorld.open({ cruelty: 1, disk: { faults: { laterMs: [50, 50] } } });
   await ask(world, 'SET cold 1', 'SET colder 2');
   await world.scheduler.settle(world.node.flush());

@@ -14,7 +14,7 @@ import { EXAMPLES, expectedOutput, type CommandExample } from './command-example
 
 const REDIS_8 = newerServer('redis-server', '8.8', 'TORC_REDIS_8');
 
-test('every command has an example that shows it, and no other has one', () => {
+test('every command has an example that uses it, and every example belongs to a command', () => {
   const rows = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).map(({ name }) => name);
   assert.deepEqual(EXAMPLES.map(({ command }) => command).sort(), rows.sort());
   for (const { command, exchanges } of EXAMPLES) {
@@ -61,7 +61,7 @@ async function assertTrue(port: number, example: CommandExample): Promise<void> 
   assert.match(answers, expectedOutput(example), example.command);
 }
 
-describe('examples', { skip: redisCliMissing || (againstRedis && 'both are asked here') }, () => {
+describe('the documented command examples', { skip: redisCliMissing || (againstRedis && 'both are asked here') }, () => {
   let torc: TorcProcess;
   let ring: TorcRing;
   before(async () => {
@@ -69,16 +69,16 @@ describe('examples', { skip: redisCliMissing || (againstRedis && 'both are asked
   });
   after(() => Promise.all([torc.remove(), ring[Symbol.asyncDispose]()]));
 
-  test('Torc answers as they say', async () => {
+  test('match the replies of Torc', async () => {
     for (const example of EXAMPLES) await assertTrue(example.where === 'ring' ? ring.node(1).port : torc.port, example);
   });
 
-  test('Redis 7.0 does, too', { skip: redisServerMissing }, async () => {
+  test('match the replies of Redis 7.0', { skip: redisServerMissing }, async () => {
     await using redis = await RedisProcess.start('--enable-debug-command', 'yes');
     for (const example of EXAMPLES) if (example.where === 'anywhere') await assertTrue(redis.port, example);
   });
 
-  test('Redis 8.8 does for the commands that 7.0 lacks', { skip: REDIS_8.missing }, async () => {
+  test('match the replies of Redis 8.8 for the commands that 7.0 lacks', { skip: REDIS_8.missing }, async () => {
     await using redis = await RedisProcess.startProgram(REDIS_8.program);
     for (const example of EXAMPLES) if (example.where === 'newer') await assertTrue(redis.port, example);
   });

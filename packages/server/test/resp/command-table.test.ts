@@ -11,7 +11,7 @@ import { COMMANDS } from '../../src/admin/server-commands.ts';
 
 const EVERY_ROW = COMMANDS.rows.flatMap((row) => [row, ...(row.subcommands ?? [])]);
 
-/** The entries are compared with those of a real Redis in `differential/scripts/table.ts`. */
+/** The entries are compared with those of a real Redis in `differential/scenarios/command-info.ts`. */
 /**
  * The words of each kind that redis-cli, go-redis and Lettuce know. redis-cli prints a warning for any other type at
  * the start of a session.
@@ -29,8 +29,8 @@ function typesOf(args: readonly SyntaxArgument[]): string[] {
   return args.flatMap((argument) => [argument.type, ...typesOf(argument.arguments)]);
 }
 
-describe('every row', () => {
-  test('that a file exports stands in the table', async () => {
+describe('the command table', () => {
+  test('contains every command that a source file exports', async () => {
     const folders = [
       new URL('.', import.meta.resolve('@torc/commands/call')),
       new URL('../../src/admin/', import.meta.url),
@@ -48,7 +48,7 @@ describe('every row', () => {
   });
 
   for (const row of COMMANDS.rows) {
-    test(`${row.name} is found in any case, anywhere in the bytes`, () => {
+    test(`${row.name} is found case-insensitively, at any offset in the buffer`, () => {
       for (let mask = 0; mask < 1 << Math.min(row.name.length, 8); mask += 1) {
         assert.equal(find(COMMANDS, cased(row.name, mask), mask % 5), row);
       }
@@ -57,7 +57,7 @@ describe('every row', () => {
   }
 
   for (const row of EVERY_ROW) {
-    test(`${row.name} makes sense`, () => {
+    test(`${row.name} has a valid name, syntax, flags and key specifications`, () => {
       const [first, last, step] = row.keys;
       assert.equal(COMMANDS.full(row.name.toUpperCase()), row);
       assert.match(row.name, /^(torc\.)?[a-z_]+(\|[a-z-]+)?$/);
@@ -81,15 +81,15 @@ describe('every row', () => {
     });
   }
 
-  test('that has keys is written once, for the node that has the data', () => {
+  test('no command with keys has a separate ring implementation, except TORC.EXPLAIN', () => {
     const twice = EVERY_ROW.filter(({ keys, onRing }) => keys[0] > 0 && onRing !== undefined).map(({ name }) => name);
     // TORC.EXPLAIN has a separate cluster implementation because it describes all replicas.
     assert.deepEqual(twice, ['torc.explain']);
   });
 });
 
-describe('nothing else', () => {
-  test('is found by a name one byte off', () => {
+describe('command lookup', () => {
+  test('does not match a name that differs in one byte', () => {
     for (const { name } of COMMANDS.rows) {
       for (let at = 0; at < name.length; at += 1) {
         for (let byte = 0; byte < 256; byte += 1) {
@@ -104,14 +104,14 @@ describe('nothing else', () => {
     }
   });
 
-  test('is found by an empty name, or by what objects know of themselves', () => {
+  test('does not match an empty name, a padded name, or a property of Object.prototype', () => {
     for (const name of ['', 'constructor', '__proto__', 'tostring', 'table', '@get', 'get ', ' get', 'get\r']) {
       assert.equal(find(COMMANDS, name), undefined, JSON.stringify(name));
       assert.equal(COMMANDS.named(name), undefined, JSON.stringify(name));
     }
   });
 
-  test('is found by any bytes', () => {
+  test('agrees with a linear search for random bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
         const name = Buffer.from(bytes).toString('latin1');
@@ -122,7 +122,7 @@ describe('nothing else', () => {
   });
 });
 
-test('a table with more rows than buckets finds each of them, in order of their names', () => {
+test('a table with more commands than hash buckets finds each, and sorts them by name', () => {
   const [model] = COMMANDS.rows;
   assert.ok(model !== undefined);
   const names = Array.from({ length: 2000 }, (_, i) => `c${((i * 7919) % 2000).toString(26)}`);
@@ -135,7 +135,7 @@ test('a table with more rows than buckets finds each of them, in order of their 
   assert.equal(find(table, 'c#'), undefined);
 });
 
-test('lower case is a matter of letters: their neighbours stay what they are', () => {
+test('case folding applies only to letters, not to adjacent ASCII characters', () => {
   const [model] = COMMANDS.rows;
   assert.ok(model !== undefined);
   const table = new CommandTable(['`a', '{a', 'a', 'z'].map((name) => ({ ...model, name })));

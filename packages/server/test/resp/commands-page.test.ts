@@ -8,13 +8,13 @@ import { commandsPage } from './commands-page.ts';
 
 const page = new URL('../../../../docs/reference/commands.md', import.meta.url);
 
-test('docs/reference/commands.md is made from the command table', () => {
+test('docs/reference/commands.md matches the command table', () => {
   const made = wrapPage(commandsPage());
   if (process.env['TORC_WRITE_PAGES'] === '1') writeFileSync(page, made);
   assert.equal(readFileSync(page, 'utf8'), made, 'out of date: npm run docs');
 });
 
-test('every row is on it', () => {
+test('the command reference lists every command', () => {
   const made = commandsPage();
   for (const { name } of COMMANDS.rows.flatMap((row) => row.subcommands ?? [row])) {
     assert.match(made, new RegExp(`^\\| \`${name.replace('|', ' ').replace('.', '\\.').toUpperCase()}[ \`]`, 'm'));

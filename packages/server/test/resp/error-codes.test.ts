@@ -10,13 +10,13 @@ function codesIn(page: string): Set<string> {
   return new Set(cells.flatMap((cell) => [...cell.matchAll(/`([A-Z]+)\b[^`]*`/g)].map(([, code = '']) => code)));
 }
 
-test('the runbook has each code that errors.md has', () => {
+test('the runbook covers every error code in errors.md', () => {
   const codes = codesIn('reference/errors.md');
   assert.ok(codes.size > 10);
   assert.deepEqual([...codes].toSorted(), [...codesIn('operating/runbook.md')].toSorted());
 });
 
-test('errors.md has each code of a refusal', () => {
+test('errors.md documents the code of every refusal', () => {
   const codes = codesIn('reference/errors.md');
   for (const code of Object.values(REFUSAL_CODES)) assert.ok(codes.has(code), code);
 });

@@ -33,7 +33,7 @@ function crowd(count: number): { memory: HeldMemory<FakeHolder>; holders: FakeHo
 
 const cut = (holders: readonly FakeHolder[]): number[] => holders.flatMap(({ isCut }, at) => (isCut ? [at] : []));
 
-test('beyond the total, who moved last longest ago is cut, and only as many as it takes', () => {
+test('above the total limit, the least recently active connections are evicted until the rest fits', () => {
   const { memory, holders } = crowd(5);
   for (const holder of holders.slice(0, 3)) holder.share.set(LARGE, true);
   holders[0]?.share.set(LARGE, true);
@@ -46,7 +46,7 @@ test('beyond the total, who moved last longest ago is cut, and only as many as i
   assert.equal(memory.cutOff, 3);
 });
 
-test('what grows without the client doing anything keeps its place', () => {
+test('growth without client activity does not make a connection more recent', () => {
   const { holders } = crowd(3);
   for (const holder of holders.slice(0, 2)) holder.share.set(LARGE, true);
   holders[0]?.share.set(LARGE + 1, false);
@@ -54,7 +54,7 @@ test('what grows without the client doing anything keeps its place', () => {
   assert.deepEqual(cut(holders), [0]);
 });
 
-test('who holds little is counted and left alone, and so is who asks', () => {
+test('connections with small buffers, and the one that requests memory, are counted but not evicted', () => {
   const { memory, holders } = crowd(13);
   for (const holder of holders.slice(0, 12)) holder.share.set(SMALL_HELD_BYTES, true);
   holders[12]?.share.set(LARGE, true);
@@ -64,7 +64,7 @@ test('who holds little is counted and left alone, and so is who asks', () => {
   assert.equal(memory.bytes, 0);
 });
 
-test('NO-EVICT is cut last, and cut all the same', () => {
+test('a NO-EVICT connection is evicted last, but is not exempt', () => {
   const { holders } = crowd(4);
   (holders[0] as FakeHolder).session.noEvict = true;
   for (const holder of holders.slice(0, 3)) holder.share.set(LARGE, true);
@@ -74,7 +74,7 @@ test('NO-EVICT is cut last, and cut all the same', () => {
   assert.deepEqual(cut(holders), [0, 1, 2]);
 });
 
-test('who turns out to hold nothing any more lives on, and makes room', () => {
+test('a connection whose buffer turns out to be empty is not evicted, and its share is freed', () => {
   const { memory, holders } = crowd(4);
   for (const holder of holders.slice(0, 3)) holder.share.set(LARGE, true);
   (holders[0] as FakeHolder).isEmpty = true;

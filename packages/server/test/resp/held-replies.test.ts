@@ -186,7 +186,7 @@ interface Seen {
   refusedBehindOthers: number;
 }
 
-test('voided replies are told apart as reads and others, also after earlier ones were released', () => {
+test('discarded replies are classified as reads or others, also after earlier ones were released', () => {
   const held = new HeldReplies();
   const isRead = (n: number): boolean => n % 3 === 0;
   for (let n = 0; n < 100; n += 1) held.hold(1 + Math.floor(n / 10), n, 1, isRead(n));
@@ -196,7 +196,7 @@ test('voided replies are told apart as reads and others, also after earlier ones
   for (let n = 50; n < 100; n += 1) assert.equal(held.wasRead(100 - n), isRead(n), `reply ${n}`);
 });
 
-test('any replies, syncs and refusals: the order stays, nothing leaves before its batch, refused replies are errors', () => {
+test('under random syncs and rejections, replies stay in order, wait for their batch, or become errors', () => {
   const seen: Seen = { freed: 0, refused: 0, refusedBehindOthers: 0 };
   fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 60, size: 'max' }), (steps) => {
@@ -211,14 +211,14 @@ test('any replies, syncs and refusals: the order stays, nothing leaves before it
 });
 
 describe('held replies', () => {
-  test('what waits for nothing may leave while nothing is in front of it', () => {
+  test('a reply that depends on no batch is free to send if no earlier reply is held', () => {
     const held = new HeldReplies();
     held.hold(0, 0);
     assert.equal(held.any, false);
     assert.equal(held.freeBytes(30), 30);
   });
 
-  test('one that waits holds all behind it', () => {
+  test('a held reply also holds all later replies', () => {
     const held = new HeldReplies();
     held.hold(7, 10);
     held.hold(0, 20);
@@ -228,7 +228,7 @@ describe('held replies', () => {
     assert.equal(held.freeBytes(30), 30);
   });
 
-  test('the batch in flight frees what stands before the open one', () => {
+  test('releasing the syncing batch frees only the replies before the open batch', () => {
     const held = new HeldReplies();
     held.hold(7, 10);
     held.hold(8, 20);
@@ -241,7 +241,7 @@ describe('held replies', () => {
     assert.equal(held.any, false);
   });
 
-  test('one release may free both batches', () => {
+  test('releasing a later batch also releases the earlier one', () => {
     const held = new HeldReplies();
     held.hold(7, 0);
     held.hold(8, 10);
@@ -249,7 +249,7 @@ describe('held replies', () => {
     assert.equal(held.freeBytes(20), 20);
   });
 
-  test('the errors of a refused batch wait for the batch in front, and are void with it', () => {
+  test('the errors of a rejected batch wait for the earlier batch, and are replaced if that fails too', () => {
     const held = new HeldReplies();
     held.hold(7, 10);
     held.hold(8, 20);
@@ -260,7 +260,7 @@ describe('held replies', () => {
     assert.equal(held.any, false);
   });
 
-  test('the number of a refused batch may come again', () => {
+  test('the number of a rejected batch can be reused', () => {
     const held = new HeldReplies();
     held.hold(7, 0);
     assert.deepEqual(held.refuse(7), { from: 0, replies: 1 });
@@ -269,7 +269,7 @@ describe('held replies', () => {
     assert.equal(held.release(7), true);
   });
 
-  test('a refusal of what nothing waits for changes nothing', () => {
+  test('rejecting a batch that no reply waits for changes nothing', () => {
     const held = new HeldReplies();
     assert.equal(held.refuse(7), undefined);
     held.hold(7, 5);

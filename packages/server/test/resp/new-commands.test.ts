@@ -66,7 +66,7 @@ describe('on a ring', () => {
     assert.deepEqual(await talk.ask('EXISTS a b c d'), [':"3"']);
   });
 
-  test('a blind write keeps its reply in a failover, may become a hint, and may be in a MULTI over slots', async () => {
+  test('a blind write keeps its reply in a failover, may become a hint, and may be in a cross-slot MULTI', async () => {
     assert.deepEqual((await talk.ask('MULTI', 'MCLEAR e', 'MCLEAR f', 'EXEC', 'EXISTS e f')).at(-1), ':"2"');
     assert.equal(talk.node.server.runner.hintableKeys(commandBody(argsFrom(['MCLEAR', 'e']), 0, 2))?.length, 1);
     talk.endAll({ outcome: 'done', disks: 2 });
@@ -89,7 +89,7 @@ describe('on a ring', () => {
   });
 });
 
-test('the access check covers the counted keys and no other argument', () => {
+test('the ACL check covers the keys that numkeys counts, and no other argument', () => {
   const needs = new CommandNeeds(table.named('count') ?? assert.fail(), argsFrom(['COUNT', '2', 'a', 'b', 'c']), 0);
   assert.deepEqual(
     needs.keys.map(({ start, end }) => Buffer.from(needs.bytes.subarray(start, end)).toString()),

@@ -15,7 +15,7 @@ import { LedNode } from '../support/led-node.ts';
 const REFUSED = '-"LEVEL two requires 2 replicas, but the partition has 1"';
 
 for (const isLone of [true, false]) {
-  describe(isLone ? 'a lone node' : 'a ring of one', () => {
+  describe(isLone ? 'a standalone node' : 'a one-member ring', () => {
     let dataDirectory: string;
     let server: TorcServer | LedNode;
     before(async () => {
@@ -47,7 +47,7 @@ for (const isLone of [true, false]) {
       assert.deepEqual(words, ['right,left', 'applied', 'not-seen', 'right']);
     });
 
-    test('a context moves the stamps no further ahead than the allowed clock skew', async () => {
+    test('a context may advance timestamps by at most the allowed clock skew', async () => {
       const putAhead = (aheadMs: number): string => {
         const stamp = stampAt(Date.now() + aheadMs);
         return `TORC.PUT ahead v CONTEXT ${hexText(encodeVector([{ actor: 1, since: stamp, upto: stamp }]))}`;
@@ -61,7 +61,7 @@ for (const isLone of [true, false]) {
       assert.ok(wallMsOf(Number(/:(\d+)/.exec(other)?.[1])) <= Date.now() + 60_000);
     });
 
-    test('TORC.LEVEL without arguments tells a client of ec3adf9 whether to keep the address that it has', async () => {
+    test('TORC.LEVEL without arguments fails only on a standalone node, as old clients expect', async () => {
       const alone = '-"ERR this node is alone (standalone), and this command requires a ring; see torc start --help"';
       assert.deepEqual(await ask('TORC.LEVEL'), [isLone ? alone : '*[$"read" $"quorum" $"write" $"quorum"]']);
     });

@@ -9,7 +9,7 @@ function library(body: string): Buffer {
   return Buffer.from(`#!lua name=lib\n${body}`);
 }
 
-test('a body may use only the globals that Redis offers while it loads', () => {
+test('a library is reported as unloadable by Redis if its body uses other globals than Redis offers', () => {
   for (const name of ['math', 'pairs', 'pcall', '_G', 'server', 'redis.call', 'redis.sha1hex', 'redis.REPL_ALL']) {
     const problem = rdbLibraryCheck()(library(`local x = ${name} ${REGISTER}`));
     assert.ok(problem?.endsWith(`its body uses ${name} while it loads`), problem);
@@ -18,7 +18,7 @@ test('a body may use only the globals that Redis offers while it loads', () => {
   assert.equal(rdbLibraryCheck()(library(`${allowed} ${REGISTER}`)), undefined);
 });
 
-test('a function may not have a flag that Redis lacks, or the name of one in an exported library', () => {
+test('a library is reported as unloadable by Redis for an unknown flag or a duplicate function name', () => {
   const check = rdbLibraryCheck();
   const flagged = "redis.register_function{function_name='f', callback=function() end, flags={'allow-key-locking'}}";
   assert.match(check(library(flagged)) ?? '', /has the flag allow-key-locking/);

@@ -23,7 +23,7 @@ test('a file of version 1 is read, and its libraries are encoded to the same byt
   assert.equal(Buffer.from(encodeLibraries(libraries)).toString(), FIXTURE.toString().replace(/sum \w+\n$/, ''));
 });
 
-test('a changed byte or a missing end is damage', async () => {
+test('a changed byte or a truncation is reported as corruption', async () => {
   for (let at = 0; at < FIXTURE.length; at += 1) {
     await assert.rejects(read(FIXTURE.map((byte, index) => (index === at ? byte ^ 1 : byte))), DamageError);
     await assert.rejects(read(FIXTURE.subarray(0, at)), DamageError);

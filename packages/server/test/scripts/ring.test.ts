@@ -50,7 +50,7 @@ describe('scripts on a ring', () => {
     );
   });
 
-  test('the node that is asked decides NOSCRIPT, and gives the source to leaders that lack it', async () => {
+  test('the coordinator decides NOSCRIPT, and sends the source to leaders that lack it', async () => {
     const source = "return redis.call('INCR', KEYS[1])";
     const calls = KEYS.map((key) => ['EVALSHA', sha1Hex(source), '1', `sha${key}`]);
     ring.nodes[0]?.server.info.scripts.add(source, 'load');
@@ -62,12 +62,12 @@ describe('scripts on a ring', () => {
     assert.deepEqual(await ask(0, ['SCRIPT', 'EXISTS', sha1Hex(source)]), ['*[:"1"]']);
   });
 
-  test('a long script runs once, whether or not the node that is asked leads its key', async () => {
+  test('a long script runs once, whether or not the coordinator leads its key', async () => {
     const source = "local count = redis.call('INCR', KEYS[1]) for i = 1, 3e6 do end return count";
     for (const node of [0, 1, 2]) assert.deepEqual(await ask(node, ['EVAL', source, '1', 'long']), [`:"${node + 1}"`]);
   });
 
-  test('a script cannot make its node send it again', async () => {
+  test("a script's reply cannot imitate a request to resend the script", async () => {
     const source = "redis.call('INCR', KEYS[1]) return redis.error_reply('?source again')";
     const replies = await ask(0, ['EVAL', source, '1', 'imitation'], ['GET', 'imitation']);
     assert.deepEqual(replies, ['-"?source again"', '$"1"']);
@@ -86,7 +86,7 @@ describe('scripts on a ring', () => {
     }
   });
 
-  test("the caller's rules apply on leaders that do not know the user", async () => {
+  test("the caller's ACL rules apply on leaders that do not know the user", async () => {
     await ask(0, ['ACL', 'SETUSER', 'app', 'on', 'nopass', '~{*}mine', '+eval', '+get']);
     const source = "return {redis.pcall('GET', KEYS[1]), redis.pcall('GET', ARGV[1]), redis.pcall('DEL', KEYS[1])}";
     const calls = KEYS.map((key) => ['EVAL', source, '1', `{${key}}mine`, `{${key}}theirs`]);

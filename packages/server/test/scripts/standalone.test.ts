@@ -47,7 +47,7 @@ for (const always of [[], ['script-runs-long']]) {
       assert.equal(exists, '1');
     });
 
-    test('each run gets other random numbers, unless it sets a seed itself', async () => {
+    test('each run gets different random numbers, unless it sets a seed', async () => {
       const draw = evalOf('return math.random(1e9)');
       const seeded = evalOf('math.randomseed(0) return math.random(1e6)');
       const replies = await ask(await RespWorld.open(options), draw, seeded, draw, seeded, draw);
@@ -101,7 +101,7 @@ test('no key expires while a script runs', async () => {
   assert.deepEqual(await ask(world, 'EXISTS k'), ['0']);
 });
 
-test('commands with keys wait for a long script, get BUSY, and go on after SCRIPT KILL', async () => {
+test('commands with keys wait for a long script, get BUSY, and resume after SCRIPT KILL', async () => {
   const world = await RespWorld.open();
   const subscriber = await started(world, 'SUBSCRIBE c');
   const caller = await started(world, ENDLESS, 'GET k');

@@ -54,13 +54,13 @@ const OVER_THE_LIMIT: readonly string[] = [
   `return ${'long .. '.repeat(80)}1`,
 ];
 
-describe('a script may create', () => {
+describe('the memory limit allows a script to create', () => {
   for (const [title, source, result] of WITHIN_THE_LIMIT) {
     test(title, async () => assert.equal(await run(source), `:${result}`));
   }
 });
 
-describe('the memory limit ends', () => {
+describe('the memory limit stops a script that runs', () => {
   for (const source of OVER_THE_LIMIT) {
     test(source.slice(0, 100), async () => assert.match(await run(source), /needs more than 67108864 bytes/));
   }

@@ -27,7 +27,7 @@ test('a master that is down or quiesced is replaced at once, and becomes a repli
   }
 });
 
-test('a live master is replaced only after the same node has been better without interruption', () => {
+test('a live master is replaced only after the same node has continuously been the better candidate', () => {
   const tracker = new MasterTracker(ring('a b c'));
   assert.deepEqual(events(tracker, 'b a c', 0), []);
   assert.deepEqual(events(tracker, 'a b c', 1), []);
@@ -57,6 +57,6 @@ test('a node without a majority names itself when asked, but announces nothing',
   assert.equal(tracker.masterIn(ring('a b c'))?.name, 'a');
 });
 
-test('if no node is in service, a live one is named', () => {
+test('if no node is in service, a live one is named as master', () => {
   assert.equal(new MasterTracker(ring('a b c')).masterIn(ring('-a ~b ~c'))?.name, 'b');
 });

@@ -133,7 +133,7 @@ describe('with a password and TLS', { skip: torcOnly }, () => {
   }
 });
 
-test('a Sentinel port that is taken stops the start', { skip: torcOnly }, async () => {
+test('startup fails if the Sentinel port is in use', { skip: torcOnly }, async () => {
   await using other = await TorcProcess.start();
   await assert.rejects(TorcProcess.start('--sentinel-port', String(other.port)), /choose another with --sentinel-port/);
 });

@@ -38,7 +38,7 @@ test('every node names the leader, lists the others as replicas, and lists all b
   assert.deepEqual(await listAt(ring.pipeline('n2'), 'sentinels'), ['n1 sentinel', 'n3 sentinel', 'n4 sentinel']);
 });
 
-test('when the master is killed, each node tells its own subscribers once, within a second', async () => {
+test('when the master is killed, each node notifies its own subscribers once, within a second', async () => {
   const ring = await SimRing.start(3);
   const heard = [await listen(ring, 'n2', 'SUBSCRIBE +switch-master'), await listen(ring, 'n3', 'PSUBSCRIBE +sw*')];
   ring.killAfter(0, 'n1');
@@ -66,7 +66,7 @@ test('the master follows the leader, and not the order of the replicas', async (
   assert.ok(seen.has('n1 slave') && seen.has('n1 master'), [...seen].join());
 });
 
-test('a node that is cut off attracts no clients, and reports that it has no quorum', async () => {
+test('an isolated node attracts no clients, and reports that it has no quorum', async () => {
   const ring = await SimRing.start(3);
   const heard = await listen(ring, 'n3', 'SUBSCRIBE +switch-master');
   ring.network.isolate(['n3']);
@@ -78,7 +78,7 @@ test('a node that is cut off attracts no clients, and reports that it has no quo
   assert.deepEqual(heard, []);
 });
 
-test('a master that is being removed sends its clients away while it still serves', async () => {
+test('a master that is being removed redirects its clients while it still serves', async () => {
   const ring = await SimRing.start(4);
   const heard = await listen(ring, 'n1', 'SUBSCRIBE +switch-master');
   await ring.drain('n1');

@@ -10,7 +10,7 @@ import { loadCertificates } from '../../src/tls/certificates.ts';
 import { daysLeft } from '../../src/tls/expiry.ts';
 import { DAY_MS, type IssuedFiles, TestAuthority } from '@torc/testkit/processes/certificates';
 
-test('a byte-order mark, UTF-16, CRLF, text around the blocks and a key in the same file change nothing', async () => {
+test('a byte-order mark, UTF-16, CRLF, surrounding text and a key in the same file are accepted', async () => {
   using authority = await TestAuthority.make();
   const files = await authority.node('n1');
   const clean = loadCertificates(files, 'n1').value;
@@ -29,7 +29,7 @@ test('a byte-order mark, UTF-16, CRLF, text around the blocks and a key in the s
   assert.equal(daysLeft(clean, clean.expiresMs + 1).certificateDays, -1);
 });
 
-test('a file that cannot be used is named, with the cause', async () => {
+test('the error for an unusable file names the file and the cause', async () => {
   using authority = await TestAuthority.make();
   const [n1, n2, client] = await Promise.all([authority.node('n1'), authority.node('n2'), authority.client('n3')]);
   assert.throws(() => loadCertificates({ ...n1, keyFile: n2.keyFile }), /n2\.key is not the key of .*n1\.crt/);
@@ -46,7 +46,7 @@ test('a file that cannot be used is named, with the cause', async () => {
   assert.throws(() => loadCertificates(n1), /ca\.crt contains a damaged certificate/);
 });
 
-test('changed files are taken when they fit together; a lasting fault is reported once', async () => {
+test('changed files are reloaded once they match each other, and a persistent error is reported once', async () => {
   using authority = await TestAuthority.make();
   const old = await authority.node('n1');
   const certificates = loadCertificates(old);
@@ -105,7 +105,7 @@ test('a certificate or authority that clients could not use does not replace a g
   assert.equal(reload(certificates), 'reloaded');
 });
 
-test('a fault of the files in force does not block other changes', async () => {
+test('an expired current certificate does not block reloading the CA', async () => {
   using authority = await TestAuthority.make();
   using other = await TestAuthority.make();
   const files = await authority.node('n1', { endsMs: Date.now() - DAY_MS });
@@ -114,7 +114,7 @@ test('a fault of the files in force does not block other changes', async () => {
   assert.equal(reload(certificates), 'reloaded');
 });
 
-test('the authority of peers changes only in steps that keep the members connected', async () => {
+test('the peer CA can change only in steps that keep the members connected', async () => {
   using old = await TestAuthority.make();
   using next = await TestAuthority.make();
   const [files, renewed] = [await old.node('n1'), await next.node('n1')];
@@ -132,7 +132,7 @@ test('the authority of peers changes only in steps that keep the members connect
   assert.equal(certificates.value.pem.peers.cert, readFileSync(renewed.certFile, 'utf8'));
 });
 
-test('a file of peer secrets has to keep one of the secrets in force', async () => {
+test('a reloaded peer secrets file must keep one of the current secrets', async () => {
   using authority = await TestAuthority.make();
   const [path, first, second] = [`${authority.folder}/secret`, 'a'.repeat(64), 'b'.repeat(64)];
   writeFileSync(path, first);

@@ -42,7 +42,7 @@ describe('the TLS port', { skip: torcOnly }, () => {
     for (const one of [authority, other]) one[Symbol.dispose]();
   });
 
-  test('serves beside the plain one, with TLS 1.2 and 1.3, large values and long pipelines', async () => {
+  test('works alongside the plain port, with TLS 1.2 and 1.3, large values and long pipelines', async () => {
     using plain = await RawClient.connect(node.port);
     for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
       using client = await RawClient.connectTls(port, { ...app.pem, maxVersion });
@@ -53,14 +53,14 @@ describe('the TLS port', { skip: torcOnly }, () => {
     }
   });
 
-  test('answers a client that has closed its side', async () => {
+  test('answers a client that has half-closed', async () => {
     using client = await RawClient.connectTls(port, app.pem);
     const reply = client.command('SET', 'last', 'word');
     client.socket.end();
     assert.equal(textOf(await reply), 'OK');
   });
 
-  test('turns away a client without a certificate, with a foreign or an expired one, or without TLS', async () => {
+  test('rejects a client with no certificate, a foreign or expired one, or no TLS', async () => {
     const ca = authority.cert;
     const expired = await authority.client('old', { endsMs: Date.now() - DAY_MS });
     for (const options of [{ ca }, { ...(await other.client('app')).pem, ca }, expired.pem]) {
@@ -73,7 +73,7 @@ describe('the TLS port', { skip: torcOnly }, () => {
     await node.says(/"event":"handshake-failed","client":"127.0.0.1","why":"the remote side sent no certificate"/);
   });
 
-  test('takes a renewed certificate without dropping a connection, and tells its days', async () => {
+  test('loads a renewed certificate without dropping connections, and reports the days until it expires', async () => {
     using open = await RawClient.connectTls(port, app.pem);
     assert.match(textOf(await open.command('INFO')), /torc_tls_certificate_days:100\r\ntorc_tls_authority_days:1000\r/);
     await authority.node('n1', { endsMs: Date.now() + 5.5 * DAY_MS });
@@ -86,7 +86,7 @@ describe('the TLS port', { skip: torcOnly }, () => {
     assert.match(await metrics.text(), /^torc_tls_days_left\{of="certificate"\} 5$/m);
   });
 
-  test('takes the place of the plain port, where certificates of clients may be optional', async () => {
+  test('can replace the plain port, with optional client certificates', async () => {
     const [only = 0] = await freePorts(1);
     await using alone = await TorcProcess.start(
       '--tls-port',
@@ -104,7 +104,7 @@ describe('the TLS port', { skip: torcOnly }, () => {
     await silent.closed;
   });
 
-  test('lets a known address into a node that silent strangers have filled', async () => {
+  test('admits a known address when idle unauthenticated connections have filled the node', async () => {
     await using small = await TorcProcess.start('--tls-port', '0', '--max-connections', '4', ...own.flags);
     const tlsPort = tlsPortOf(small);
     using first = await RawClient.connectTls(tlsPort, app.pem);

@@ -13,7 +13,7 @@ const PAGE = new URL('../../../../docs/internals/transcripts.md', import.meta.ur
 
 /** Defines a test that compares a run with the first `text` code block under `heading` on the page. */
 function transcript(heading: string, run: (ring: SimRing) => Promise<void>, nodes = 3): void {
-  test(`the transcript "${heading}" is that of a run`, async () => {
+  test(`the transcript "${heading}" matches a simulated run`, async () => {
     const ring = await SimRing.start(nodes);
     await run(ring);
     const block = new RegExp(`(\n## ${heading}\n.*?\`{3}text\n)(.*?)(?=\n\`{3})`, 's');

@@ -70,7 +70,7 @@ function talk(connect: (received: (bytes: Uint8Array) => void, closed: () => voi
   return { answers: () => count, faults, begin: say };
 }
 
-test(`${STRANGERS} strangers harm no connection (TORC_SEED=${SEED})`, async () => {
+test(`${STRANGERS} malformed connections do not affect a peer connection (TORC_SEED=${SEED})`, async () => {
   await using port = await openPort(identityOf('a'));
   await using other = await openPort(identityOf('b'), () => ({ host: '127.0.0.1', port: port.port, node: 'a' }));
   const talking = talk((received, closed) =>

@@ -70,7 +70,7 @@ async function three(
   }
 }
 
-it('what is sent between two that are cut off arrives when they are mended; others do not notice', () =>
+it('messages on a cut link arrive once it is restored, and other links are unaffected', () =>
   three(async ({ network, dial }) => {
     const cut = await dial('a', 'b');
     const other = await dial('a', 'c');
@@ -83,14 +83,14 @@ it('what is sent between two that are cut off arrives when they are mended; othe
     await comes(() => cut.far.log.includes('held'));
   }));
 
-it('a cut that lasts is found out by silence, on both sides', () =>
+it('a lasting link failure times out on both sides', () =>
   three(async ({ network, dial }) => {
     const { near, far } = await dial('a', 'b');
     network.cut('a', 'b');
     await comes(() => near.log.includes('closed timed-out') && far.log.includes('closed timed-out'));
   }));
 
-it('when a node vanishes its peers see connections break, also those that it had opened, and itself hears nothing', () =>
+it('when a node vanishes, its peers see inbound and outbound connections reset, and it sees nothing', () =>
   three(async ({ network, dial, clocks }) => {
     const opened = await dial('a', 'b');
     const taken = await dial('c', 'a');

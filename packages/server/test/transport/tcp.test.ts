@@ -25,7 +25,7 @@ function firstFrame(heard: Uint8Array): readonly [number, string | undefined] {
   return [kind, kind === BYE ? decodeBye(bytes, start, end) : undefined];
 }
 
-test('a stranger of another version, cluster or of the own name hears why, and is let go of', async () => {
+test("a peer with another version, another cluster or this node's name is disconnected with the reason", async () => {
   await using port = await openPort(identityOf('a'));
   for (const [hello, why] of [
     [helloFrame(identityOf('b'), 2), 'unknown-version'],
@@ -40,7 +40,7 @@ test('a stranger of another version, cluster or of the own name hears why, and i
   assert.equal(port.taken.length, 0);
 });
 
-test('who says nothing, or only a part of it, is let go of in time', async () => {
+test('a peer that sends no handshake, or an incomplete one, is disconnected after the timeout', async () => {
   await using port = await openPort(identityOf('a'));
   const hello = helloFrame(identityOf('b'));
   const begunMs = performance.now();
@@ -60,7 +60,7 @@ test('who says nothing, or only a part of it, is let go of in time', async () =>
   );
 });
 
-test('no more strangers than a few dozen are listened to; those who are known stay', async () => {
+test('pending handshakes are limited to a few dozen, and established peers stay connected', async () => {
   await using port = await openPort(identityOf('a'));
   const friend = await RawPeer.connect(port.port);
   friend.socket.write(helloFrame(identityOf('b')));
@@ -74,7 +74,7 @@ test('no more strangers than a few dozen are listened to; those who are known st
   for (const raw of [friend, ...strangers]) raw.socket.destroy();
 });
 
-test('the answer to a handshake repeats its kind, and a stranger may talk at once', async () => {
+test('the handshake reply repeats the connection kind, and a message may follow the hello at once', async () => {
   await using port = await openPort(identityOf('a'));
   const raw = await RawPeer.connect(port.port);
   raw.socket.write(Buffer.concat([helloFrame(identityOf('b')), frameOf(MESSAGE, 1, Uint8Array.of(7))]));
@@ -87,7 +87,7 @@ test('the answer to a handshake repeats its kind, and a stranger may talk at onc
   raw.socket.destroy();
 });
 
-test('another node than the one that was meant is refused', async () => {
+test('a connection is refused if a node other than the dialed one answers', async () => {
   await using port = await openPort(identityOf('b'));
   await using dialer = await openPort(identityOf('a'), () => ({ host: '127.0.0.1', port: port.port, node: 'c' }));
   const reasons: string[] = [];
@@ -102,7 +102,7 @@ test('another node than the one that was meant is refused', async () => {
   await until('the other side let go', LIMIT_MS, () => (port.taken.length === 0 ? true : undefined));
 });
 
-test('a port that is taken is an error of the start', async () => {
+test('startup fails if the peer port is in use', async () => {
   await using port = await openPort(identityOf('a'));
   await assert.rejects(new PeerPort({ host: '127.0.0.1', port: port.port }).bound, { code: 'EADDRINUSE' });
 });

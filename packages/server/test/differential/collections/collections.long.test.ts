@@ -57,7 +57,7 @@ const suites = SUITES.filter(
 );
 const setups = SETUPS.filter(({ name }) => isSelected('TORC_DIFFERENTIAL_SETUPS', name));
 
-describe('Torc and redis-server treat collections alike', { skip: torcOnly || redisServerMissing }, () => {
+describe('collection commands match redis-server', { skip: torcOnly || redisServerMissing }, () => {
   const coverage = new Coverage();
   let redis7: RedisProcess;
   let redis8: RedisProcess | undefined;
@@ -69,7 +69,7 @@ describe('Torc and redis-server treat collections alike', { skip: torcOnly || re
   after(() => Promise.all([redis7[Symbol.asyncDispose](), redis8?.[Symbol.asyncDispose]()]));
 
   for (const setup of setups) {
-    describe(`${setup.name}, RESP${setup.protocol}`, () => {
+    describe(`${setup.name} setup, RESP${setup.protocol}`, () => {
       let servers: Servers;
       before(async () => {
         servers = await setup.start();
@@ -79,7 +79,7 @@ describe('Torc and redis-server treat collections alike', { skip: torcOnly || re
       for (const suite of suites) {
         const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? setup.callsEach * rowsOf(suite).length);
         const { needsRedis8 = false } = suite;
-        test(`${suite.group}: ${commands} commands, seed ${seed}`, { skip: needsRedis8 && REDIS_8.missing }, () =>
+        test(`${commands} random ${suite.group} commands give the same results, seed ${seed}`, { skip: needsRedis8 && REDIS_8.missing }, () =>
           runSuite({
             ...servers,
             suite,

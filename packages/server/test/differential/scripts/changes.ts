@@ -78,7 +78,7 @@ const COMMANDS: readonly (readonly string[])[] = [
 const GROWS = 'BITFIELD k OVERFLOW FAIL';
 
 export const CHANGES: Script = {
-  name: 'what counts as a change for WATCH',
+  name: 'the same commands count as a change for WATCH',
   async run(context) {
     using watcher = await Judge.open(context);
     using writer = await Judge.open(context);

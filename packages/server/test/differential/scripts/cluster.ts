@@ -5,7 +5,7 @@ import { Judge, type Script } from '../script.ts';
 
 /** Against a Redis of one node with `cluster-enabled yes`, which has all slots. */
 export const CLUSTER: Script = {
-  name: 'CLUSTER of one node',
+  name: 'CLUSTER subcommands on a single node',
   async run(context) {
     using judge = await Judge.open(context);
     for (const key of ['a', '{t}1', '', 'foo{bar}{zap}', '{}x', 'k\0\xff']) {

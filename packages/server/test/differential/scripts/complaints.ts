@@ -2,7 +2,7 @@
 import { Judge, type Script } from '../script.ts';
 
 export const COMPLAINTS: Script = {
-  name: 'of two things that are wrong the same is named',
+  name: 'a command with two mistakes reports the same one',
   async run(context) {
     using judge = await Judge.open(context);
     // A standalone Torc node must answer like a Redis with cluster mode disabled.

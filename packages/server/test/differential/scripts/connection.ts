@@ -4,7 +4,7 @@ import { line, type ReplyTree } from '../reply-tree.ts';
 import { Judge, type Script } from '../script.ts';
 
 export const CONNECTION: Script = {
-  name: 'connection: HELLO, RESET, QUIT, names, replies off',
+  name: 'connection: HELLO, RESET, QUIT, client names, CLIENT REPLY',
   async run(context) {
     using judge = await Judge.open(context);
     for (const command of [

@@ -7,7 +7,7 @@ import { isOnlyTorc } from '../rules.ts';
 import { Judge, type Script } from '../script.ts';
 
 export const DIFFERENCES: Script = {
-  name: 'what is meant to differ differs as it is told',
+  name: 'except for the intended differences, which are as specified',
   async run(context) {
     using judge = await Judge.open(context);
     // Torc supports expiry times only below 2^53 ms.

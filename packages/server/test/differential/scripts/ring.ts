@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { Judge, type Script } from '../script.ts';
 
 export const RING: Script = {
-  name: 'many keys on a ring',
+  name: 'multi-key commands across slots',
   async run(context) {
     using judge = await Judge.open(context);
     await judge.same('FLUSHALL');

@@ -5,7 +5,7 @@ import type { ReplyTree } from '../reply-tree.ts';
 import { Judge, scanAll, type Script } from '../script.ts';
 
 export const SCANS: Script = {
-  name: 'SCAN shows all that is there, KEYS and RANDOMKEY too',
+  name: 'SCAN, KEYS and RANDOMKEY cover all keys',
   async run(context) {
     using judge = await Judge.open(context);
     await judge.same('SELECT', '7');

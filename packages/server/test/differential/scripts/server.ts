@@ -5,7 +5,7 @@ import { line, type ReplyTree } from '../reply-tree.ts';
 import { Judge, type Script } from '../script.ts';
 
 export const SERVER: Script = {
-  name: 'server: settings, figures, copies',
+  name: 'server commands: configuration, statistics, snapshots',
   async run(context) {
     using judge = await Judge.open(context);
     for (const command of [

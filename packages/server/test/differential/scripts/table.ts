@@ -6,7 +6,7 @@ import { Judge, type Script } from '../script.ts';
 import { isOnlyTorc } from '../rules.ts';
 
 export const TABLE: Script = {
-  name: 'COMMAND tells of every row what Redis tells',
+  name: 'COMMAND describes every command as Redis does',
   async run(context) {
     using judge = await Judge.open(context);
     for (const command of [

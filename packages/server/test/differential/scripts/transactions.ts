@@ -3,7 +3,7 @@ import type { Sent } from '../pair.ts';
 import { Judge, type Script } from '../script.ts';
 
 export const TRANSACTIONS: Script = {
-  name: 'transactions: WATCH sees every change, MULTI its errors',
+  name: 'transactions: WATCH detects every change, and MULTI reports its errors',
   async run(context) {
     using judge = await Judge.open(context);
     using other = await Judge.open(context);

@@ -1,5 +1,5 @@
 /**
- * Compares ACL, AUTH and requirepass: rules, their errors, and the replies to a user without permission. The script
+ * Compares ACL, AUTH and requirepass: rules, their errors, and the replies to a user without permission. The scenario
  * restores the original users at the end.
  */
 import { Judge, type Script } from '../script.ts';

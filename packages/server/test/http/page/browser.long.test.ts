@@ -38,7 +38,7 @@ describe('the live page', { skip: needsChromium, timeout: 600_000 }, () => {
   });
   after(() => Promise.all([browser?.close(), ring?.[Symbol.asyncDispose]()]));
 
-  test('hostile keys and values stay text', async () => {
+  test('markup in keys and values is rendered as text', async () => {
     for (const [bytes] of HOSTILE) await client.command('SET', bytes, bytes);
     await using visit = await Visit.begin(browser, url);
     const keys = visit.card('Keys');
@@ -67,7 +67,7 @@ describe('the live page', { skip: needsChromium, timeout: 600_000 }, () => {
     assert.deepEqual(visit.faults, []);
   });
 
-  test('it finds replicas and values by keyboard, and is accessible', async () => {
+  test('replicas and values can be found by keyboard, and accessibility checks pass', async () => {
     await client.command('HSET', 'user:1', 'name', 'Ada');
     await using visit = await Visit.begin(browser, url);
     const { keyboard } = visit.page;
@@ -93,7 +93,7 @@ describe('the live page', { skip: needsChromium, timeout: 600_000 }, () => {
     assert.deepEqual(visit.faults, []);
   });
 
-  test('it shows a killed node, the loss of the majority, and the recovery', async (t) => {
+  test('shows a killed node, the loss of the majority, and the recovery', async (t) => {
     await using visit = await Visit.begin(browser, url);
     using feed = await PageFeed.open(url);
     await visit.says('All is well.');
@@ -126,7 +126,7 @@ describe('the live page', { skip: needsChromium, timeout: 600_000 }, () => {
     assert.deepEqual(visit.faults, []);
   });
 
-  test('it asks for a user, and says so when its own node is gone', async () => {
+  test('prompts for a login, and reports when its own node is unreachable', async () => {
     const [port] = await freePorts(1);
     await using node = await TorcProcess.start('--http-port', String(port));
     using admin = await RawClient.connect(node.port);

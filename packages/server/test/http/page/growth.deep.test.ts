@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { PageFeed, pageUrlOf } from '@torc/testkit/clients/page-feed';
 import { ChangingRing } from '@torc/testkit/processes/changing-ring';
 
-test('the feed follows a node into a ring, with its changes and decisions', { timeout: 300_000 }, async () => {
+test('the live feed continues as a node becomes a ring, with membership changes and scaling decisions', { timeout: 300_000 }, async () => {
   await using ring = new ChangingRing();
   const policy = join(ring.place.folder, 'policy.toml');
   await writeFile(policy, 'every = "1s"\n');

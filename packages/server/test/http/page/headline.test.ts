@@ -17,7 +17,7 @@ const CHANGE = { title: 'Change 2 (add n4)', done: 16, total: 204, waitsFor: nul
 const FULL = 'n2 has a full disk: free some space; reads and deletes still work';
 const BEHIND = 'n3 is behind its leader n1 in 4 partitions: wait for it to catch up';
 
-test('a healthy ring is well', () => {
+test('the headline of a healthy ring says that all is well', () => {
   assert.deepEqual(headline({}, {}, {}, {}), {
     tone: 'ok',
     sentence: 'All is well.',
@@ -28,7 +28,7 @@ test('a healthy ring is well', () => {
   assert.match(headline({ unchecked: ['n2'] }, {}, {}).more.join(), /^This page cannot check n2, /);
 });
 
-test('a node that is down is named, with the time and the writes that it lacks', () => {
+test('the headline names a node that is down, with its downtime and the writes that it lacks', () => {
   const { tone, sentence, advice } = headline({}, {}, {}, { ...DOWN, missedWrites: 1204 });
   assert.equal(sentence, 'n3 has been down for 40 s. Nothing is lost; it lacks at least 1,204 writes.');
   assert.equal(tone, 'warning');
@@ -36,7 +36,7 @@ test('a node that is down is named, with the time and the writes that it lacks',
   assert.equal(headline({}, {}, {}, DOWN).sentence, 'n3 has been down for 40 s. Nothing is lost.');
 });
 
-test('without a majority, it does not claim that nothing is lost', () => {
+test('without a majority, the headline does not claim that nothing is lost', () => {
   const { tone, sentence } = headline({ withoutMajority: 256 }, {}, { ...DOWN, silentMs: 600_000 }, DOWN);
   assert.deepEqual(
     [tone, sentence],
@@ -48,7 +48,7 @@ test('without a majority, it does not claim that nothing is lost', () => {
   );
 });
 
-test('an outage outranks other problems, and a problem that needs an operator outranks one that passes', () => {
+test('an outage outranks other problems, and one that needs an operator outranks a transient one', () => {
   assert.deepEqual(headline({ problems: [BEHIND, FULL] }, DOWN, {}, {}).more, [FULL, BEHIND]);
   assert.deepEqual(headline({ problems: [BEHIND, FULL] }, {}, {}, { state: 'catching up' }), {
     tone: 'warning',
@@ -69,7 +69,7 @@ test('a node that catches up or rebuilds needs no operator', () => {
   assert.deepEqual([rebuilding.tone, rebuilding.sentence], ['busy', 'n1 is rebuilding 9 replicas.']);
 });
 
-test('a change shows its progress instead of the lag that it causes, or what it waits for', () => {
+test('during a membership change, the headline shows its progress or its obstacle instead of the lag', () => {
   const moving = headline({ changes: [CHANGE], problems: [BEHIND] }, {}, {}, { state: 'catching up' });
   assert.deepEqual(
     [moving.tone, moving.sentence, moving.more],

@@ -13,7 +13,7 @@ function load(change: Partial<Load> = {}): Load {
 
 const timesOf = (history: History, sinceMs = 0): number[] => history.since(sinceMs).map(({ timeMs }) => timeMs);
 
-test('a sample sums the rates of the nodes, and takes the other figures from the highest', () => {
+test('a sample sums the rates of the nodes, and takes the maximum of the other figures', () => {
   const history = new History();
   history.add(5001, [
     load({ commandsPerSecond: 10, errorsPerSecond: 1, diskBytes: 7, memoryBytes: 2 }),

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { replicasOf } from '../../../src/http/page/key-replicas.ts';
 import { cellBytes, cellText } from '../../../src/shown-bytes.ts';
 
-test('the text of any key has no control character, and names that key again', () => {
+test('the display text of any key has no control characters, and parses back to that key', () => {
   const piece = fc.constantFrom('"', '\\', 'x', '41', 'n', '\n', '\u202e', '\ufeff', 'é', '\0');
   const keys = fc.oneof(
     fc.uint8Array(),
@@ -18,7 +18,7 @@ test('the text of any key has no control character, and names that key again', (
   fc.assert(fc.property(keys, namesAgain), { seed: 38, numRuns: 500 });
 });
 
-test('replicas are compared with the leader, if it and they answered', () => {
+test('replicas are compared with the leader only if both have answered', () => {
   const lines = [
     'key: bucket 0 (db0), slot 4096, position 0x40000000',
     'partition: 64 of class default, placement 1, epoch 3',

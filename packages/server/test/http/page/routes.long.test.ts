@@ -47,7 +47,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     return pages;
   }
 
-  test('the files have a strict policy and their licences, and are revalidated', async () => {
+  test('static files have a strict content security policy and their licences, and are revalidated', async () => {
     const page = await fetch(url);
     assert.match(page.headers.get('content-security-policy') ?? '', /^default-src 'none'; (?!.*(unsafe|\*))/);
     assert.match(await page.text(), /<title>Torc/);
@@ -86,7 +86,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     }
   });
 
-  test('the largest compact hash is one page', async () => {
+  test('the largest compact hash is returned in one page', async () => {
     const fields = Array.from({ length: 512 }, (_, at) => String(at).padEnd(64, 'x'));
     await client.command('HSET', 'compact:hash', ...fields.flatMap((field) => [field, field]));
     const pages = await allPages<ValuePage>('value', { key: 'compact:hash' });
@@ -109,7 +109,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     assert.deepEqual([await list({ type: 'hash' }), await list({ db: 1 })], [[], []]);
   });
 
-  test('a long string is cut between characters, and bad queries are rejected', async () => {
+  test('a long string is truncated at a character boundary, and invalid queries are rejected', async () => {
     await client.command('SET', 'long', '€'.repeat(10_000));
     const [page] = await allPages<ValuePage>('value', { key: 'long' });
     assert.deepEqual(page?.rows, [[`${'€'.repeat(5461)}… (13,617 more bytes)`]]);
@@ -119,14 +119,14 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     }
   });
 
-  test('the history begins before the first page is opened', async () => {
+  test('history is recorded before the page is first opened', async () => {
     await until('the second sample is due', 60_000, () => Date.now() > readyMs + SAMPLE_MS || undefined);
     using feed = await PageFeed.open(url);
     const { samples } = await until('an update', 60_000, () => feed.updates[0]);
     assert.ok(samples.length > 1 && samples.every(({ memoryBytes }) => memoryBytes > 0));
   });
 
-  test('a restricted user learns no other key, and loses the feed with the rights', async () => {
+  test('a restricted user sees no other keys, and loses the feed when its permissions are revoked', async () => {
     await client.command('ACL', 'SETUSER', 'ann', 'on', '>pw', '~ann:*', '+@all');
     await client.command('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
     using all = await PageFeed.open(url);

@@ -53,7 +53,7 @@ const FORMS = {
 };
 type Form = keyof typeof FORMS;
 
-test('every command has a case, or a reason why it needs none', () => {
+test('every command has a work-limit case, or a listed exemption', () => {
   const tested = Object.values(SUITES).flatMap(({ cases }) => cases.map((one) => commandOf(caseOf(one)).name));
   const listed = [
     ...new Set(tested),
@@ -69,7 +69,7 @@ test('every command has a case, or a reason why it needs none', () => {
 });
 
 for (const [name, { data, cases }] of Object.entries(SUITES)) {
-  describe(name, () => {
+  describe(`the work per event-loop turn is bounded: ${name}`, () => {
     let bench: Bench;
     before(async () => {
       bench = await Bench.open();

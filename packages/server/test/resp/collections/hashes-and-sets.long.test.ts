@@ -70,7 +70,7 @@ describe('on a standalone node', () => {
     for (const count of ['', ' 5']) await assertUniform([sadd, `SPOP s${count}`], true);
   });
 
-  test('picks and probes read a logarithmic number of pages', async () => {
+  test('random picks and membership tests read a logarithmic number of pages', async () => {
     await ask('SADD s', ...names(30_000));
     await ask('HSET h', ...names(30_000).flatMap((field) => [field, 'v']));
     await ask('SADD few m1 m2 x');
@@ -93,7 +93,7 @@ describe('on a standalone node', () => {
     assert.deepEqual(await answers('SUNIONSTORE s s few', 'SCARD s'), [`${union.length}`, `${union.length}`]);
   });
 
-  test('a small set of integers is ascending', async () => {
+  test('a small set of integers is returned in ascending order', async () => {
     const sorted = '-9223372036854775808 -10 -9 0 9 10 9007199254740992 9007199254740993 9223372036854775807'.split(
       ' ',
     );
@@ -133,7 +133,7 @@ describe('on a standalone node', () => {
     assert.deepEqual(await answers('HDEL h live old9 old99', 'EXISTS h'), ['3', '0']);
   });
 
-  test('a hash ends with its last field, also after its key has been changed', async () => {
+  test('a hash expires with its last field, also after its key has been changed', async () => {
     // Time stands still in a script.
     const script =
       `HSETEX a PX 30 FIELDS 1 f v;PEXPIREAT a ${FAR_MS};COPY a b;PERSIST b;RENAME b c;COPY a kept;HSET kept g v`

@@ -40,7 +40,7 @@ describe('streams on a standalone node', () => {
     return lone.server.node.pageLookups - pageLookups;
   }
 
-  test('IDs come from the clock, and rise exactly when it is behind', async () => {
+  test('IDs come from the clock, and still increase when the clock is behind', async () => {
     const beganMs = Date.now();
     const ms = Number((await ask('XADD s * a b')).text?.split('-')[0]);
     assert.ok(Math.abs(ms - beganMs) < 60_000);
@@ -96,14 +96,14 @@ describe('streams on a standalone node', () => {
     assert.deepEqual(checkCollections(lone.server.node.engine).broken, []);
   });
 
-  test('a field past the limit is rejected, and nothing is written', async () => {
+  test('a field over the size limit is rejected, and nothing is written', async () => {
     const half = 'x'.repeat(600_000);
     assert.equal((await ask('XADD s 1 a', half + half)).kind, '-');
     assert.equal((await ask('EXISTS s')).text, '0');
     assert.equal((await ask('XADD s 1 a', half, 'b', half)).text, '1-0');
   });
 
-  test('a group may be named STREAMS without hiding the keys', async () => {
+  test('a group named STREAMS does not confuse the detection of keys', async () => {
     const keys = await ask('COMMAND GETKEYS XREADGROUP COUNT 1 GROUP streams streams STREAMS a b > >');
     assert.equal(line(keys), '*[$"a" $"b"]');
   });

@@ -55,7 +55,7 @@ test('commands and transactions run when their keys are loaded', async () => {
   assert.deepEqual(done, { reply: `*2\r\n:${valueOf(10).length + 1}\r\n:${valueOf(11).length}\r\n`, loads: 1 });
 });
 
-test('a body that this version does not know is answered, and does nothing', async () => {
+test('a forwarded command that is truncated or has an unknown version gets an error, and has no effect', async () => {
   const world = await coldWorld();
   const sound = commandBody(words('SET k1 changed'), 0, 2);
   const strange = [

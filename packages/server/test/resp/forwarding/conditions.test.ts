@@ -28,20 +28,20 @@ describe('conditional commands on a ring', () => {
   beforeEach(() => talk.mend());
   after(() => talk[Symbol.asyncDispose]());
 
-  test('only those without a condition may run without the leader', () => {
+  test('only unconditional forms may run without a leader', () => {
     const isHintable = (command: string): boolean =>
       talk.node.server.runner.hintableKeys(commandBody(argsFrom(command.split(' ')), 0, 2)) !== undefined;
     assert.deepEqual([...CONDITIONAL_WRITES, ...UNCONDITIONAL].filter(isHintable), UNCONDITIONAL);
   });
 
-  test('only those without a condition may be in a MULTI over several slots', async () => {
+  test('only unconditional forms may be in a MULTI over several slots', async () => {
     for (const command of [...CONDITIONAL_WRITES, ...UNCONDITIONAL]) {
       const replies = await talk.ask('MULTI', command, 'SET other 1', 'EXEC');
       assert.match(replies.at(-1) ?? '', UNCONDITIONAL.includes(command) ? /^\*\[[^-]/ : /^-"CROSSSLOT /, command);
     }
   });
 
-  test('the keys of MSETEX must be in one slot, and its values are not taken for keys', async () => {
+  test('the keys of MSETEX must be in one slot, and its values are not treated as keys', async () => {
     const [apart, ...rest] = await talk.ask('MSETEX 2 a 1 b 2', 'EXISTS a b', 'MSETEX 2 {t}a x {t}b y', 'GET {t}b');
     assert.match(apart ?? '', /^-"CROSSSLOT /);
     assert.deepEqual(rest, [':"0"', ':"1"', '$"y"']);

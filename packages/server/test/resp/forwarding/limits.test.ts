@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LedTalk } from '../../support/led-talk.ts';
 
-test('the commands of a transaction that change more than an append holds are refused', async () => {
+test('a transaction whose changes exceed one replication message is rejected', async () => {
   await using talk = await LedTalk.begin();
   const commands = Array.from({ length: 23 }, (_, n) => `SETRANGE {t}${n} 1048575 x`);
   const reply = (await talk.ask('MULTI', ...commands, 'EXEC')).at(-1) ?? '';

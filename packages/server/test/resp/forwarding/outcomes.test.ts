@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { LedTalk } from '../../support/led-talk.ts';
 
-describe('commands that leaders run', () => {
+describe('forwarded commands', () => {
   let talk: LedTalk;
   const ask = (...commands: string[]): Promise<string[]> => talk.ask(...commands);
   before(async () => {
@@ -17,13 +17,13 @@ describe('commands that leaders run', () => {
     assert.deepEqual(replies, ['+"OK"', '$null', ':"2"', ':"1"', '$"2"', ':"0"']);
   });
 
-  test('several keys that are to change together have to be in one slot', async () => {
+  test('an atomic multi-key command needs all its keys in one slot', async () => {
     const replies = await ask('MSETNX {t}a 1 {t}b 2', 'RENAME {t}a {t}c', 'RENAME {t}c elsewhere');
     assert.deepEqual(replies.slice(0, 2), [':"1"', '+"OK"']);
     assert.match(replies[2] ?? '', /^-"CROSSSLOT /);
   });
 
-  test('values in two slots are compared all the same', async () => {
+  test('LCS works on keys in two slots', async () => {
     const replies = await ask(
       'MSET one ohmytext two mynewtext',
       'LCS one two',
@@ -36,14 +36,14 @@ describe('commands that leaders run', () => {
     assert.deepEqual(await ask('LCS one two'), ['-"UNAVAILABLE no majority"']);
   });
 
-  test('a reply that was lost with its leader is given where there can be only one', async () => {
+  test('a reply lost in a failover is reconstructed only if the command has one possible reply', async () => {
     talk.endAll({ outcome: 'done', disks: 1 });
     const replies = await ask('SET k 1', 'SET k 1 NX', 'DEL k', 'SET k 1 GET', 'INCR k');
     assert.deepEqual(replies.slice(0, 3), ['+"OK"', '+"OK"', ':"1"']);
     for (const reply of replies.slice(3)) assert.match(reply, /^-"UNKNOWN the command was applied exactly once/);
   });
 
-  test('what nobody knows, and what was not done', async () => {
+  test('an unknown outcome gives UNKNOWN with the write id, and a rejection gives UNAVAILABLE', async () => {
     talk.endAll({ outcome: 'unknown', text: 'no leader answered' });
     assert.deepEqual(await ask('INCR k', 'TORC.PUT k v EX 9 ID order:7'), [
       '-"UNKNOWN no leader answered"',
@@ -53,7 +53,7 @@ describe('commands that leaders run', () => {
     assert.deepEqual(await ask('INCR k'), ['-"UNAVAILABLE no majority"']);
   });
 
-  test('replies keep their order, whichever comes first; commands of one key do not pass each other', async () => {
+  test('replies stay in order when leaders answer out of order, and commands on one key run in order', async () => {
     // The server runs several commands concurrently only after a first reply has shown how large replies are.
     await ask('SET first 1');
     const carries: (() => void)[] = [];
@@ -69,7 +69,7 @@ describe('commands that leaders run', () => {
     assert.deepEqual(replies, [':"2"', ':"1"', ':"3"', ':"3"', '$"121"']);
   });
 
-  test('the slow log has what a client asked, with its address', async () => {
+  test("the slow log shows the original command with the client's address and name", async () => {
     await ask('CONFIG SET slowlog-log-slower-than 0', 'CLIENT SETNAME me');
     await ask('SET slow 1');
     const [found] = await ask('SLOWLOG GET 1');

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { LedTalk } from '../../support/led-talk.ts';
 
-describe('Torc’s own commands at leaders', () => {
+describe('TORC.* and whole-database commands through leaders', () => {
   let talk: LedTalk;
   before(async () => {
     talk = await LedTalk.begin();
@@ -13,7 +13,7 @@ describe('Torc’s own commands at leaders', () => {
   beforeEach(() => talk.mend());
   after(() => talk[Symbol.asyncDispose]());
 
-  test('a write with a context supersedes what it saw, and is found by its id', async () => {
+  test('TORC.PUT with a context supersedes that version, and TORC.RESOLVE finds a write by its id', async () => {
     const [put = ''] = await talk.ask('TORC.PUT k one ID first');
     const dot = /^\*\[\$"dot" \$"(n1:\d+)" \$"homes" \*\[\$"n1"\]\]$/.exec(put)?.[1];
     assert.ok(dot !== undefined, put);
@@ -35,7 +35,7 @@ describe('Torc’s own commands at leaders', () => {
     ]);
   });
 
-  test('FLUSHDB deletes through the leaders, and tries again what is late', async () => {
+  test('FLUSHDB deletes through the leaders, and retries deletes that time out', async () => {
     const keys = Array.from({ length: 2000 }, (_, i) => `k${i} v`);
     await talk.ask(`MSET ${keys.join(' ')}`, 'SELECT 1', 'SET kept 1', 'SELECT 0');
     const late = new Set<number>();

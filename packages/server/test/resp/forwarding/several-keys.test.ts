@@ -6,7 +6,7 @@ import { LedTalk } from '../../support/led-talk.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `k${i}`);
 
-describe('several keys over several partitions', () => {
+describe('multi-key commands across partitions', () => {
   let talk: LedTalk;
   before(async () => {
     talk = await LedTalk.begin();
@@ -14,7 +14,7 @@ describe('several keys over several partitions', () => {
   beforeEach(() => talk.mend());
   after(() => talk[Symbol.asyncDispose]());
 
-  test('values come in the order of the keys, and counts are added up', async () => {
+  test('values are returned in key order, and counts are summed', async () => {
     const partitions = new Set<number>();
     talk.node.leaders.meddling = ({ arc }, _ended, carry) => {
       partitions.add(arc);
@@ -34,7 +34,7 @@ describe('several keys over several partitions', () => {
     assert.deepEqual(replies, ['+"OK"', `*[${values.join(' ')}]`, ':"41"', ':"40"', ':"2"', ':"38"']);
   });
 
-  test('an error names the keys that are not written, and a read has one answer or none', async () => {
+  test('if one partition fails, a write lists its failed keys, and a read fails as a whole', async () => {
     const bad = talk.node.leaders.arcAt(0, positionOf(Buffer.from('k0'), 0, 2));
     talk.node.leaders.meddling = ({ arc }, ended, carry) => {
       if (arc === bad) ended({ outcome: 'unknown', text: 'no leader answered' });
@@ -49,7 +49,7 @@ describe('several keys over several partitions', () => {
     for (const reply of replies.slice(1)) assert.equal(reply, '-"UNKNOWN no leader answered"');
   });
 
-  test('a pair that is too large, or has no value, keeps all from being written', async () => {
+  test('MSET writes nothing if one pair is too large or lacks its value', async () => {
     await talk.ask(`DEL ${KEYS.join(' ')}`);
     const replies = await talk.ask(`MSET k0 1 k1 1 ${'x'.repeat(70_000)} 1`, 'MSET k0 1 k1', 'EXISTS k0 k1');
     assert.match(replies[0] ?? '', /^-"ERR key too long/);
@@ -57,7 +57,7 @@ describe('several keys over several partitions', () => {
     assert.equal(replies[2], ':"0"');
   });
 
-  test('an MGET asks for all its keys at once if the last one had small values, and for few after large ones', async () => {
+  test('MGET requests all keys at once after small values, and in small batches after large ones', async () => {
     const firstWave = async (): Promise<number> => {
       const wave = new Set<string>();
       let isFirst = true;

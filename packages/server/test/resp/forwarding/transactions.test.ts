@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { LedTalk } from '../../support/led-talk.ts';
 
-describe('transactions at leaders', () => {
+describe('forwarded transactions', () => {
   let talk: LedTalk;
   const exec = async (...commands: string[]): Promise<string> =>
     (await talk.ask('MULTI', ...commands, 'EXEC')).at(-1) ?? '';
@@ -16,7 +16,7 @@ describe('transactions at leaders', () => {
   });
   after(() => talk[Symbol.asyncDispose]());
 
-  test('keys of one slot: one command for the leader', async () => {
+  test('a transaction in one slot is forwarded as one request', async () => {
     let brought = 0;
     talk.node.leaders.meddling = (_command, _ended, carry) => {
       brought += 1;
@@ -30,7 +30,7 @@ describe('transactions at leaders', () => {
     assert.equal(brought, 1);
   });
 
-  test('commands about the connection run in their place', async () => {
+  test('commands without keys run at their position in the queue', async () => {
     const reply = await exec('PING', 'SET {a}n 1', 'SELECT 2', 'SET {a}n 2', 'DBSIZE', 'ECHO hi');
     assert.equal(reply, '*[+"PONG" +"OK" +"OK" +"OK" :"1" $"hi"]');
     assert.deepEqual(await talk.ask('GET {a}n', 'SELECT 0', 'GET {a}n'), ['$"2"', '+"OK"', '$"1"']);
@@ -38,7 +38,7 @@ describe('transactions at leaders', () => {
     assert.equal(await exec(), '*[]');
   });
 
-  test('bulk calls over several slots run, what looks at something does not', async () => {
+  test('a transaction over several slots runs with blind writes and reads, but not with INCR', async () => {
     const keys = Array.from({ length: 30 }, (_, i) => `k${i}`);
     const sets = keys.map((key) => `SET ${key} ${key} EX 100`);
     assert.equal(
@@ -49,7 +49,7 @@ describe('transactions at leaders', () => {
     assert.deepEqual(await talk.ask('GET k1'), ['$"k1"']);
   });
 
-  test('WATCH: EXEC does nothing when a key has changed', async () => {
+  test('EXEC does nothing when a watched key has changed', async () => {
     await talk.ask('SET {a}n 1', 'WATCH {a}n {a}none {a}n', 'SET {a}n 1');
     assert.equal(await exec('SET {a}m 1'), '*null');
     await talk.ask('WATCH {a}n {a}none');
@@ -62,7 +62,7 @@ describe('transactions at leaders', () => {
     assert.equal(await exec('GET {a}n'), '*[$"5"]');
   });
 
-  test('a reply that was lost, or never was', async () => {
+  test('a lost reply is reconstructed only for blind writes, and a rejection is reported as UNAVAILABLE', async () => {
     talk.endAll({ outcome: 'done', disks: 1 });
     assert.equal(await exec('SET {a}n 1', 'SETEX {a}m 9 1'), '*[+"OK" +"OK"]');
     assert.match(await exec('SET {a}n 1', 'INCR {a}m'), /^-"UNKNOWN the command was applied exactly once/);

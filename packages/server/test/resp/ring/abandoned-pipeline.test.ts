@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { LedNode } from '../../support/led-node.ts';
 
-test('replies from the ring behind a write that is abandoned keep their places', async (t) => {
+test('forwarded replies keep their positions when an earlier write fails because its leader steps down', async (t) => {
   const dataDirectory = await mkdtemp(join(tmpdir(), 'torc-test-'));
   t.after(() => rm(dataDirectory, { recursive: true }));
   await using node = await LedNode.start({ dataDirectory });

@@ -9,7 +9,7 @@ function codeOf(reply: PlainReply): PlainReply {
   return typeof reply === 'string' ? (reply.split(' ')[0] ?? '') : reply;
 }
 
-test('replies that wait for a commit', async () => {
+test('when a leader is isolated, uncommitted writes get UNKNOWN, and reads get UNAVAILABLE', async () => {
   const ring = await SimRing.start(3);
   const ask = ring.pipeline('n1');
   await ask('SET other 1');
@@ -20,7 +20,7 @@ test('replies that wait for a commit', async () => {
   assert.deepEqual(replies.map(codeOf), expected);
 });
 
-test('replies that are parked behind forwarded commands', async () => {
+test('when a leader is isolated, reads queued behind forwarded commands never get UNKNOWN', async () => {
   const ring = await SimRing.start(3, { partitionBits: 4 });
   const ask = ring.pipeline('n1');
   const keys = Array.from({ length: 20 }, (_, n) => `k${n}`);

@@ -108,7 +108,7 @@ test('cluster_state is fail when all replicas of a slot are down', async () => {
   assert.deepEqual(await hostsByRange(ring, 'n4'), [replicas.slice(0, 1)]);
 });
 
-test('SHARDS has the TLS port and the host name', async () => {
+test('SHARDS reports the TLS port and the host name', async () => {
   const ring = await SimRing.start(3);
   const [master] = await shardNodes(ring, 'n2');
   assert.deepEqual([master?.['port'], master?.['tls-port'], master?.['hostname']], [7379, 7380, 'n1']);

@@ -12,7 +12,7 @@ import { LedNode } from '../../support/led-node.ts';
 
 const VALUE_BYTES = 300_000;
 
-test('replies behind a large uncommitted one follow after the commit', async (t) => {
+test('replies queued behind a large uncommitted reply are sent after the commit', async (t) => {
   const dataDirectory = await mkdtemp(join(tmpdir(), 'torc-test-'));
   t.after(() => rm(dataDirectory, { recursive: true }));
   await using node = await LedNode.start({ dataDirectory });

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { Redis } from 'ioredis';
 import { LedRing } from '../../support/led-ring.ts';
 
-test('a node that leads all slots is their master, unless the leaders only followed its clients', async (t) => {
+test('a node that leads all slots is listed as their master, unless client traffic drew the leaders to it', async (t) => {
   await using ring = await LedRing.start();
   const { leaders, port, server } = ring.nodes[0] ?? assert.fail();
   const { actor } = server.node.identity;

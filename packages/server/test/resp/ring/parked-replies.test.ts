@@ -23,7 +23,7 @@ function begin(replies: ParkedReplies, keys: readonly number[]): Slot {
   return slot;
 }
 
-test('whatever the order in which replies come, they leave in the order of their commands', () => {
+test('replies are sent in command order, whatever the order in which they arrive', () => {
   const order = fc.shuffledSubarray([0, 1, 2, 3, 4, 5, 6, 7], { minLength: 8 });
   fc.assert(
     fc.property(order, fc.array(fc.boolean(), { minLength: 8, maxLength: 8 }), (settled, isReady) => {
@@ -49,7 +49,7 @@ test('whatever the order in which replies come, they leave in the order of their
   );
 });
 
-test('a key is in use until its command has a reply', () => {
+test('a command conflicts with an earlier one on the same key until that has its reply', () => {
   const replies = new ParkedReplies(() => {});
   const [first, second] = [begin(replies, [1, 2]), begin(replies, [3])];
   assert.equal(replies.lastConflict(hashes([1]), false), first);
@@ -68,7 +68,7 @@ test('a command in an unsharded database conflicts with all others', () => {
   assert.equal(replies.lastConflict(4, false), unsharded);
 });
 
-test('more commands are under way if they are small and follow one another', () => {
+test('the in-flight limit is higher for commands with small replies, and higher still if they are chained', () => {
   const limitOf = (traits: Partial<Slot>): number => {
     const replies = new ParkedReplies(() => {});
     let count = 0;
@@ -80,7 +80,7 @@ test('more commands are under way if they are small and follow one another', () 
   assert.equal(limitOf({ isSmall: true, follows: true }), 256);
 });
 
-test('there is a bound, and it counts replies that wait behind others', () => {
+test('the queue limit also counts finished replies that wait behind a pending one', () => {
   const replies = new ParkedReplies(() => {});
   const first = begin(replies, [1]);
   let count = 1;
@@ -96,7 +96,7 @@ test('there is a bound, and it counts replies that wait behind others', () => {
   assert.ok(!replies.isFull);
 });
 
-test('the larger the replies, the fewer commands are under way; where there is no answer, fewer still', () => {
+test('the in-flight limit grows after small replies, and drops after large replies or failures', () => {
   const replies = new ParkedReplies(() => {});
   const buffer = new ReplyBuffer();
   /** Starts as many commands as are allowed in flight, answers each with `render`, and returns their number. */
@@ -121,7 +121,7 @@ test('the larger the replies, the fewer commands are under way; where there is n
   assert.equal(replies.heldBytes, 0);
 });
 
-test('replies are written until there is enough, and the others go on being held', () => {
+test('draining stops at the byte limit, and keeps the remaining replies', () => {
   const replies = new ParkedReplies(() => {});
   const buffer = new ReplyBuffer();
   const slots = [begin(replies, []), begin(replies, [])];

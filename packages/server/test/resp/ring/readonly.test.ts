@@ -1,4 +1,4 @@
-/** READONLY weakens reads only on a replica, and only on a connection that has not chosen a read level. */
+/** READONLY allows stale reads only on a follower, and only on a connection that has not chosen a read level. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Name, type PlainReply, SimRing } from '../../transcripts/sim-ring.ts';
@@ -16,17 +16,17 @@ async function readAfterOverwrite(at: Name, ...setup: readonly string[]): Promis
   return value;
 }
 
-test('a replica answers from its own copy', async () => {
+test('after READONLY, a follower serves reads from its own replica', async () => {
   assert.equal(await readAfterOverwrite('n3', 'READONLY'), 'old');
   assert.equal(await readAfterOverwrite('n3', 'READONLY', 'TORC.LEVEL WRITE all'), 'old');
   assert.equal(await readAfterOverwrite('n3', 'READONLY', 'READWRITE'), 'new');
 });
 
-test('the node that calls itself master does not', async () => {
+test('after READONLY, the advertised master still returns the current value', async () => {
   assert.equal(await readAfterOverwrite('n1', 'READONLY'), 'new');
 });
 
-test('an explicit read level wins, in either order', async () => {
+test('an explicit read level overrides READONLY, in either order', async () => {
   assert.equal(await readAfterOverwrite('n3', 'READONLY', 'TORC.LEVEL READ quorum'), 'new');
   assert.equal(await readAfterOverwrite('n3', 'TORC.LEVEL READ strict', 'READONLY'), 'new');
 });

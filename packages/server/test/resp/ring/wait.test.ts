@@ -12,7 +12,7 @@ async function timed(ring: SimRing, ask: Pipeline, ...commands: string[]): Promi
 
 // One of n1 and n2 leads and the other follows. n4 has no replica.
 for (const at of ['n1', 'n2', 'n4'] as const) {
-  test(`at ${at}, it waits for the slower follower`, async () => {
+  test(`WAIT on ${at} waits for the slower follower`, async () => {
     const ring = await SimRing.start(4);
     const ask = ring.pipeline(at);
     assert.deepEqual(await ask('SET k 1', 'WAIT 2 3000'), ['OK', 2]);
@@ -22,7 +22,7 @@ for (const at of ['n1', 'n2', 'n4'] as const) {
     assert.ok(tookMs >= 1500 && tookMs < 1700, `${tookMs} ms`);
   });
 
-  test(`at ${at}, it returns the count so far at the timeout`, async () => {
+  test(`WAIT on ${at} returns the count reached so far at its timeout`, async () => {
     const ring = await SimRing.start(4);
     const ask = ring.pipeline(at);
     ring.killAfter(0, 'n3');
@@ -35,7 +35,7 @@ for (const at of ['n1', 'n2', 'n4'] as const) {
   });
 }
 
-test('it covers every write since the last WAIT, not only the last one', async () => {
+test('WAIT covers every write since the previous WAIT', async () => {
   const ring = await SimRing.start(4, { partitionBits: 4 });
   const ask = ring.pipeline('n1');
   const [ranges] = (await ask('CLUSTER SLOTS')) as [[number, number, ...[string][]][]];
@@ -50,7 +50,7 @@ test('it covers every write since the last WAIT, not only the last one', async (
   assert.deepEqual(await ask(`SET ${onN4} 1`, `SET ${elsewhere} 2`, 'WAIT 2 500'), ['OK', 'OK', 1]);
 });
 
-test('it follows a hint, a transaction and a write of several keys to the followers', async () => {
+test('WAIT covers hinted writes, transactions and multi-key writes', async () => {
   const ring = await SimRing.start(3, { partitionBits: 4 });
   const ask = ring.pipeline('n2');
   for (const commands of [['MULTI', 'INCR n', 'EXEC'], ['MSET a 1 b 2 c 3'], ['TORC.LEVEL WRITE one', 'SET k v']]) {
@@ -58,7 +58,7 @@ test('it follows a hint, a transaction and a write of several keys to the follow
   }
 });
 
-test('it does not wait for more followers than there are, inside MULTI, or without a write', async () => {
+test('WAIT returns at once for more followers than exist, inside MULTI, or without a write', async () => {
   const ring = await SimRing.start(3);
   const ask = ring.pipeline('n1');
   assert.deepEqual(await timed(ring, ask, 'WAIT 2 0'), [2, 0]);
@@ -68,7 +68,7 @@ test('it does not wait for more followers than there are, inside MULTI, or witho
   assert.deepEqual(await timed(ring, ask, 'MULTI', 'WAIT 2 0', 'EXEC'), [[1], 0]);
 });
 
-test('without a timeout it ends after a minute', async () => {
+test('WAIT with a timeout of 0 returns after a minute', async () => {
   const ring = await SimRing.start(3);
   ring.killAfter(0, 'n3');
   const waiting = ring.pipeline('n2');

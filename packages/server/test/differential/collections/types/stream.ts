@@ -1,6 +1,6 @@
 /**
  * Generates and compares the commands on streams. IDs from the clock, and approximate trimming that removes entries,
- * are tested in `resp/collections/streams.long.test.ts`.
+ * are tested in `server/test/collections/streams.long.test.ts`.
  */
 import { line, type ReplyTree } from '../../reply-tree.ts';
 import type { Rule } from '../../rule.ts';
