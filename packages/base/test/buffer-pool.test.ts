@@ -5,7 +5,7 @@ import { BufferPool } from '../src/buffer-pool.ts';
 
 const KIB = 1024;
 
-test('a buffer is large enough, and less than twice as large', () => {
+test('take returns a buffer of at least the requested size and less than twice that size', () => {
   const pool = new BufferPool(1024 * KIB);
   pool.give(new Uint8Array(8 * KIB + 1));
   pool.give(new Uint8Array(300 * KIB));
@@ -16,7 +16,7 @@ test('a buffer is large enough, and less than twice as large', () => {
   }
 });
 
-test('returned buffers are handed out once each, up to the limit', () => {
+test('the pool reuses each returned buffer once, and keeps no more than its byte limit', () => {
   const pool = new BufferPool(128 * KIB);
   const take = (): Uint8Array[] => Array.from({ length: 3 }, () => pool.take(64 * KIB));
   let held = take();

@@ -13,7 +13,7 @@ function readVarint(...bytes: readonly number[]): number {
   return new ByteReader('a number', Uint8Array.from(bytes)).varint();
 }
 
-test('numbers of every kind come back', () => {
+test('varint, u53 and f64 values round-trip through ByteWriter and ByteReader', () => {
   const number = fc.oneof(
     fc.maxSafeNat(),
     fc.nat(300),
@@ -33,7 +33,7 @@ test('numbers of every kind come back', () => {
   fc.assert(all, { numRuns: 1000 });
 });
 
-test('a number with more bytes than it needs, without an end, or too large is refused', () => {
+test('a varint that is not in its shortest form, is unterminated or is too large is rejected', () => {
   assert.equal(readVarint(0), 0);
   assert.equal(readVarint(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f), Number.MAX_SAFE_INTEGER);
   assert.throws(() => readVarint(0x80, 0), /not in its shortest form/);
@@ -42,7 +42,7 @@ test('a number with more bytes than it needs, without an end, or too large is re
   assert.throws(() => readVarint(0x80), CodecError);
 });
 
-test('a reader stops at its end, also where its bytes go on', () => {
+test('a read past the end offset throws, even if the underlying array is longer', () => {
   const reader = new ByteReader('a part', new Uint8Array(10), 0, 4);
   assert.throws(() => reader.raw(5), /a part, near byte 0: unexpected end of data: need 5 bytes, have 4/);
   assert.equal(reader.u32(), 0);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ByteWriter } from '../src/byte-writer.ts';
 
-test('bytes written one by one are all there, wherever the buffer grew', () => {
+test('no byte is lost when the buffer grows during single-byte writes', () => {
   const writer = new ByteWriter();
   const count = 20_000;
   for (let n = 0; n < count; n += 1) writer.u8(1 + (n % 255));

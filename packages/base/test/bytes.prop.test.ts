@@ -6,7 +6,7 @@ import { copyBytes, copyWords, latin1Text, wordsOf } from '../src/bytes.ts';
 
 const SIDE_BYTES = 70_000;
 
-test('copyWords does what copyBytes does, over memory of either kind', () => {
+test('copyViewBytes gives the same result as copyBytes, into shared and unshared memory', () => {
   const place = fc.nat(40);
   fc.assert(
     fc.property(

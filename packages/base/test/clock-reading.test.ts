@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { certainlyAheadMs, readClock } from '../src/clock-reading.ts';
 
-test('a quick answer tells the difference, a slow one only what is beyond its own time', () => {
+test('the proven clock skew is the measured offset less half the round-trip time', () => {
   const ahead = (tookMs: number, theirsMs: number): number =>
     certainlyAheadMs(readClock({ askedMs: 10_000, answeredMs: 10_000 + tookMs, theirsMs }));
   assert.equal(ahead(2, 15_001), 4999);
@@ -13,7 +13,7 @@ test('a quick answer tells the difference, a slow one only what is beyond its ow
   assert.deepEqual([ahead(4000, 10_000), ahead(4000, 14_000)], [0, 0]);
 });
 
-test('two clocks are compared by way of a third', () => {
+test('the skew between two remote clocks is the difference of their offsets, less both error bounds', () => {
   const [first, second] = [
     { aheadMs: 5000, withinMs: 10 },
     { aheadMs: -1000, withinMs: 20 },

@@ -9,16 +9,16 @@ function bucketOf(tookUs: number): number {
   return durations.histogram.indexOf(1);
 }
 
-test('a bucket holds what took at most 2^i µs, and more than the one before', () => {
+test('bucket i counts durations above 2^(i-1) µs and up to 2^i µs', () => {
   assert.deepEqual([0, 0.3, 1, 1.1, 2, 2.1, 4, 1000, 1024, 1025].map(bucketOf), [0, 0, 0, 1, 1, 2, 2, 10, 10, 11]);
 });
 
-test('what took longer than the last bound is in the last bucket', () => {
+test('a duration above the largest bound is counted in the last bucket', () => {
   assert.equal(bucketOf(2 ** 31), DURATION_BUCKETS - 1);
   assert.equal(bucketOf(2 ** 31 - 1), DURATION_BUCKETS - 1);
 });
 
-test('several of one duration count as so many', () => {
+test('observing a duration with a count of n adds n observations', () => {
   const durations = new DurationHistogram();
   durations.observe(3, 16);
   durations.observe(3);

@@ -9,7 +9,7 @@ const matches = (pattern: string, text: string): boolean => {
   return new Glob(Buffer.from(pattern, 'latin1')).matches(bytes, 1, bytes.length - 1);
 };
 
-test('stars, question marks and letters mean what the regular expression means', () => {
+test('a glob of *, ? and letters matches the same strings as the equivalent regular expression', () => {
   const pattern = fc.stringMatching(/^[ab*?]{0,8}$/);
   const text = fc.stringMatching(/^[ab]{0,10}$/);
   fc.assert(
@@ -21,7 +21,7 @@ test('stars, question marks and letters mean what the regular expression means',
   );
 });
 
-test('classes and escapes', () => {
+test('character classes, ranges, negation and backslash escapes match as in Redis', () => {
   for (const [pattern, text, wanted] of [
     ['h[ae]llo', 'hallo', true],
     ['h[ae]llo', 'hillo', false],
@@ -46,12 +46,12 @@ test('classes and escapes', () => {
   }
 });
 
-test('a pattern of many stars gives up in good time', () => {
+test('a pattern with 50 stars is evaluated without exponential backtracking', () => {
   assert.equal(matches(`${'a*'.repeat(50)}b`, 'a'.repeat(10_000)), false);
   assert.equal(matches(`${'*a'.repeat(50)}*`, 'a'.repeat(10_000)), true);
 });
 
-test('a pattern of more stars than the stack has frames does not match, and harms nobody', () => {
+test('a pattern with 60,000 stars fails to match instead of overflowing the stack', () => {
   assert.equal(matches('*a'.repeat(900), 'a'.repeat(60_000)), true);
   assert.equal(matches('*a'.repeat(60_000), 'a'.repeat(60_000)), false);
 });

@@ -19,7 +19,7 @@ test('CRC-32C gives the vectors of RFC 3720 B.4', () => {
   assert.equal(crc32c(ascii('123456789'), 0, 9), 0xe3069283);
 });
 
-test('CRC-32C goes on from a seed, at every split and every start', () => {
+test('CRC-32C computed in two parts equals the CRC of the whole, at every split and offset', () => {
   const bytes = Uint8Array.from({ length: 67 }, (_, i) => (i * 73) & 0xff);
   for (let start = 0; start < 9; start += 1) {
     const whole = crc32c(bytes, start, bytes.length);
@@ -29,7 +29,7 @@ test('CRC-32C goes on from a seed, at every split and every start', () => {
   }
 });
 
-test('XXH32 gives published values, and those of the reference for bytes 0, 1, 2 …', () => {
+test('XXH32 matches the published test vectors and the reference implementation', () => {
   const texts: [string, number, number][] = [
     ['', 0, 0x02cc5d05],
     ['', 0x9e3779b1, 0x36b78ae7],
@@ -61,7 +61,7 @@ test('XXH32 gives published values, and those of the reference for bytes 0, 1, 2
   }
 });
 
-test('XXH32 notices every change within one word', () => {
+test('XXH32 detects every change confined to one 4-byte word', () => {
   const bytes = Uint8Array.from({ length: 61 }, (_, i) => (i * 73) & 0xff);
   const sum = xxh32(bytes, 0, bytes.length, 7);
   for (let bit = 0; bit < bytes.length * 8; bit += 1) {

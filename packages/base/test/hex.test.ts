@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hexBytes, hexText } from '../src/hex.ts';
 
-test('every byte goes there and back, in either case', () => {
+test('every byte value round-trips through hex, in upper and lower case', () => {
   const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
   const text = Buffer.from(bytes).toString('hex');
   assert.equal(hexText(bytes), text);
   assert.deepEqual([hexBytes(text), hexBytes(text.toUpperCase())], [bytes, bytes]);
 });
 
-test('only pairs of digits are taken', () => {
+test('hexBytes rejects an odd length and non-hexadecimal characters', () => {
   assert.equal(hexBytes('abc'), undefined);
   for (let code = 0; code < 512; code += 1) {
     const char = String.fromCharCode(code);

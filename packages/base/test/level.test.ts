@@ -19,14 +19,14 @@ import {
 const NUMBERS = Array.from({ length: MAX_REPLICAS }, (_, at) => at + 1);
 const ALL: readonly Level[] = [...NAMED_LEVELS, ...NUMBERS];
 
-test('every level comes back from its text, in capitals too', () => {
+test('every consistency level round-trips through its text form, in either case', () => {
   for (const level of ALL) {
     assert.equal(parseLevel(levelText(level)), level);
     assert.equal(parseLevel(levelText(level).toUpperCase()), level);
   }
 });
 
-test('every level comes back from its number, and no other byte is one', () => {
+test('every consistency level round-trips through its byte encoding, and other bytes are rejected', () => {
   const bytes = ALL.map(levelNumber);
   assert.equal(new Set(bytes).size, ALL.length);
   for (let byte = 0; byte < 256; byte += 1) {
@@ -36,7 +36,7 @@ test('every level comes back from its number, and no other byte is one', () => {
   }
 });
 
-test('numbers between nodes stay what they are', () => {
+test('the wire encodings of the consistency levels are unchanged', () => {
   assert.deepEqual(
     (
       ['one', 'two', 'three', 'quorum', 'strict', 'all', 'local_one', 'local_quorum', 'each_quorum', 1, 16] as const
@@ -45,7 +45,7 @@ test('numbers between nodes stay what they are', () => {
   );
 });
 
-test('what is no level is refused, and the message lists those that there are', () => {
+test('an invalid consistency level is rejected with a message that lists the valid ones', () => {
   for (const text of [
     '',
     'quorums',
@@ -71,11 +71,11 @@ test('what is no level is refused, and the message lists those that there are', 
   }
 });
 
-test('a session is no level', () => {
+test('parseLevel rejects "session", which is a read option', () => {
   assert.throws(() => parseLevel('session'), /"session" is valid only for reads/);
 });
 
-test('a number that is no count of replicas is no level', () => {
+test('isLevel rejects numbers that are not integers from 1 to MAX_REPLICAS', () => {
   assert.ok(ALL.every(isLevel));
   for (const wrong of [0, -1, 1.5, MAX_REPLICAS + 1, Number.NaN]) assert.ok(!isLevel(wrong), String(wrong));
 });

@@ -6,11 +6,11 @@ import { crc16, partitionOf, positionOf, slotOf } from '@torc/base/position';
 const ascii = (text: string): Uint8Array => Uint8Array.from(text, (c) => c.charCodeAt(0));
 const slot = (text: string): number => slotOf(positionOf(ascii(text), 0, text.length));
 
-test('CRC16-XMODEM gives its check value', () => {
+test('CRC16-XMODEM matches its published check value', () => {
   assert.equal(crc16(ascii('123456789'), 0, 9), 0x31c3);
 });
 
-test('steps of four bytes give what single bytes give, at every length', () => {
+test('CRC16 computed four bytes at a time equals the bytewise CRC, at every length', () => {
   const bytes = Uint8Array.from({ length: 70 }, (_, i) => i * 151 + 13);
   let crc = 0;
   for (let end = 0; end <= bytes.length; end += 1) {
@@ -38,7 +38,7 @@ test('slots are those of Redis Cluster (redis-cli CLUSTER KEYSLOT)', () => {
   for (const [key, expected] of vectors) assert.equal(slot(key), expected, key);
 });
 
-test('the low 18 bits are the top of hash32 of the tag, so keys of one tag share a position', () => {
+test('the low 18 bits of a ring position come from hash32 of the tag, so keys with one tag share a position', () => {
   const tag = ascii('user:1');
   const position = positionOf(tag, 0, tag.length);
   assert.equal(position & 0x3ffff, hash32(tag, 0, tag.length, 0) >>> 14);
@@ -46,7 +46,7 @@ test('the low 18 bits are the top of hash32 of the tag, so keys of one tag share
   assert.equal(positionOf(tagged, 0, tagged.length), position);
 });
 
-test('what is computed in one pass is what slot and hash are apart, at every length, with braces anywhere and nowhere', () => {
+test('the one-pass ring position equals slot and hash computed separately, with and without hash tags', () => {
   const expected = (bytes: Uint8Array): number => {
     const open = bytes.indexOf(0x7b);
     const close = open < 0 ? -1 : bytes.indexOf(0x7d, open + 1);
@@ -67,12 +67,12 @@ test('what is computed in one pass is what slot and hash are apart, at every len
   }
 });
 
-test('a key is read from its range only', () => {
+test("bytes outside the key's range do not affect its slot", () => {
   const around = ascii('{a}foo{b}');
   assert.equal(slotOf(positionOf(around, 3, 6)), 12182);
 });
 
-test('partitions are the top bits; one partition needs no shift by 32', () => {
+test('the partition is the top bits of the ring position, and 0 if there is only one partition', () => {
   assert.equal(partitionOf(0xffffffff, 0), 0);
   assert.equal(partitionOf(0xffffffff, 8), 255);
   assert.equal(partitionOf(0x80000000, 1), 1);

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { sha1Hex } from '../src/sha1.ts';
 
-test('the hash equals that of node:crypto', () => {
+test('sha1Hex matches node:crypto at every length around the block boundaries', () => {
   for (const length of [...Array(200).keys(), 70_000]) {
     const bytes = Buffer.from(Array.from({ length }, (_, at) => (at * 167 + length) & 0xff));
     assert.equal(sha1Hex(bytes.toString('latin1')), createHash('sha1').update(bytes).digest('hex'), `${length} bytes`);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { cutBytes, cutCopy } from '@torc/base/slab';
 
-test('each array is zeros, of its length, and nobody else writes there', () => {
+test('slab arrays are zeroed, have the requested length and do not overlap', () => {
   const cut: Uint8Array[] = [];
   for (let n = 0; n < 2000; n += 1) {
     const bytes = cutBytes((n * 37) % 1500);
@@ -18,7 +18,7 @@ test('each array is zeros, of its length, and nobody else writes there', () => {
     );
 });
 
-test('a copy is of the range, and stays when the source changes', () => {
+test('copyToSlab copies the range, and later changes to the source do not affect the copy', () => {
   const source = Uint8Array.from({ length: 3000 }, (_, at) => at);
   for (const [start, end] of [
     [0, 0],

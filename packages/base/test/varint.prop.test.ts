@@ -20,11 +20,11 @@ function check(value: number): void {
   if (value < 2 ** 32) assert.equal(varintBytes(value), end - 2);
 }
 
-test('numbers on both sides of each power of two', () => {
+test('varints next to each power of two match the reference encoding and round-trip', () => {
   for (let bits = 0; bits < 53; bits += 1) for (const step of [-1, 0, 1]) check(2 ** bits + step);
   check(Number.MAX_SAFE_INTEGER);
 });
 
-test('random numbers', () => {
+test('random varints match the reference encoding and round-trip', () => {
   fc.assert(fc.property(fc.oneof(fc.nat(), fc.maxSafeNat()), check), { seed: 1, numRuns: 500 });
 });

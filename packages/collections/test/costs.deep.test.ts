@@ -9,5 +9,5 @@ describe('the costs of large collections', () => {
     for (const line of assertLogarithmic(100_000, SIZE, 3)) context.diagnostic(line);
   });
 
-  test('a million cycles of adding and removing have a flat cost', () => assertFlatCycles(1000, 1_000_000));
+  test('the cost of an add and a remove does not grow over a million cycles', () => assertFlatCycles(1000, 1_000_000));
 });

@@ -4,14 +4,14 @@ import { describe, test } from 'node:test';
 import { assertFlatCycles, assertLogarithmic, rangeRemovalCost } from './costs.ts';
 
 describe('the costs of collections', () => {
-  test('ten times the elements cost at most twice as much', () => {
+  test('operations on ten times as many elements cost at most twice as much', () => {
     assertLogarithmic(2000, 20_000, 2);
   });
 
-  test('removing 8,000 members costs as much as the two leaves at the ends of their range', () => {
+  test('removing a range of 8,000 members needs under 800 page lookups and 30,000 written bytes', () => {
     const { lookups, bytes } = rangeRemovalCost(16_000);
     assert.ok(lookups < 800 && bytes < 30_000, `${lookups} lookups and ${bytes} bytes`);
   });
 
-  test('cycles of adding and removing have a flat cost', () => assertFlatCycles(500, 6000));
+  test('the cost of an add and a remove does not grow over 6,000 cycles', () => assertFlatCycles(500, 6000));
 });

@@ -122,7 +122,7 @@ describe('sorted sets', () => {
     assert.equal(readScore(orderKey(-0, EMPTY)), 0);
   });
 
-  test('the head has the bytes that the format describes', () => {
+  test('a small sorted set is encoded as the format documentation describes', () => {
     const store = new MemoryStore(DEFAULT_TREE_SIZES, SORTED_SET_SHAPE);
     store.run((collection) => new SortedSet(collection).set(span('ann'), 1.5));
     const order = '01000000 1700 00000100 bff800000b000b00 bff8000000000000616e6e';
@@ -134,7 +134,8 @@ describe('sorted sets', () => {
   });
 
   for (let seed = 1; seed <= SEEDS; seed += 1) {
-    test(`tiny pages, seed ${seed}`, () => runModel(TINY_TREE_SIZES, seed));
-    test(`default pages, seed ${seed}`, () => runModel({ ...DEFAULT_TREE_SIZES, directRemovals: 6 }, seed));
+    test(`random edits match a reference model, with tiny pages (seed ${seed})`, () => runModel(TINY_TREE_SIZES, seed));
+    test(`random edits match a reference model, with default pages (seed ${seed})`, () =>
+      runModel({ ...DEFAULT_TREE_SIZES, directRemovals: 6 }, seed));
   }
 });

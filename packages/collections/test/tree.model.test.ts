@@ -161,7 +161,7 @@ describe('tree', () => {
     store.check();
   });
 
-  test('a missing page, or a page from another moment, is damage and not an empty result', () => {
+  test('a missing or outdated page raises a damage error instead of giving an empty result', () => {
     const store = new MemoryStore(TINY_TREE_SIZES);
     const push = (): void => store.run((one) => one.tree(0).insertAt(one.tree(0).count, EMPTY, span('abc')));
     for (let count = 0; count < 8; count += 1) push();
@@ -176,7 +176,7 @@ describe('tree', () => {
     assert.throws(() => store.check(), BrokenCollection);
   });
 
-  test('an inner page from another moment is damage, even if all its leaves match it', () => {
+  test('an outdated inner page raises a damage error, even if all its leaves match it', () => {
     const store = new MemoryStore(TINY_TREE_SIZES);
     for (let count = 0; count < 120; count += 1) {
       const old = new Map(store.pages);

@@ -65,10 +65,10 @@ const ERRORS: readonly (readonly [source: string, message: string])[] = [
   ['coroutine.wrap(type)', 'user_script:1: coroutines are not supported'],
 ];
 
-describe('results', () => {
+describe('a script returns the expected values', () => {
   for (const [source, ...results] of RESULTS) it(source, () => assert.deepEqual(evaluate(source), results));
 });
 
-describe('errors', () => {
+describe('a failing script raises the expected error message', () => {
   for (const [source, message] of ERRORS) it(message, () => assert.throws(() => evaluate(source), { message }));
 });

@@ -15,11 +15,11 @@ function assertEndsAt(limit: LimitName, source: string, budget: Budget): void {
   assert.deepEqual(evaluate('return 1', budget, machine), [1]);
 }
 
-describe('the step limit ends', () => {
+describe('the step limit stops an endless script', () => {
   for (const source of ENDLESS) it(source, () => assertEndsAt('steps', source, { maxSteps: 100_000 }));
 });
 
-describe('the memory limit ends', () => {
+describe('the memory limit stops a script that allocates too much', () => {
   for (const source of ALLOCATING)
     it(source.slice(0, 100), () => assertEndsAt('memory', source, { maxMemoryBytes: 500_000 }));
 });
@@ -30,7 +30,7 @@ function belowFrames(count: number, action: () => void): void {
   else belowFrames(count - 1, action);
 }
 
-describe('the depth limit leaves stack for the host, and ends', () => {
+describe('the depth limit stops deep recursion, even below 1,500 host frames', () => {
   for (const source of RECURSING) {
     it(source.slice(0, 100), () => belowFrames(1500, () => assertEndsAt('depth', source, {})));
   }
@@ -41,7 +41,7 @@ it('the memory limit is 64 MiB by default', () => {
   assertEndsAt('memory', 'string.rep("a", 64 * 2^20)', {});
 });
 
-it('a string that is built by appending is counted in proportion to its length', () => {
+it('a string built by appending counts against the memory limit in proportion to its length', () => {
   const source = 'local s = "" while #s < 2e5 do s = s .. "0123456789" end return s:len()';
   assert.deepEqual(evaluate(source, { maxMemoryBytes: 1_000_000 }, machine), [200_000]);
 });
@@ -57,7 +57,7 @@ it('a source text that is too long is refused, also by loadstring and load', () 
   assertEndsAt('source', 'load(function() return (" "):rep(2^16) end)', {});
 });
 
-it('compiling spends steps', () => {
+it('compiling counts against the step limit', () => {
   assert.throws(() => machine.compile('type(1) '.repeat(500), 'user_script', { maxSteps: 10_000 }), { limit: 'steps' });
 });
 
@@ -80,16 +80,16 @@ it('nesting beyond the limit is a syntax error', () => {
   }
 });
 
-it("the end of JavaScript's stack is reported as the depth limit", () => {
+it('a JavaScript stack overflow is reported as the depth limit', () => {
   assertEndsAt('depth', 'local function f() return 1 + f() end f()', { maxDepth: Number.POSITIVE_INFINITY });
 });
 
-it('long lists of arguments count as depth', () => {
+it('long argument lists count against the depth limit', () => {
   const source = 'local function f(n, ...) if n > 0 then f(n - 1, ...) end end f(100, unpack({}, 1, 7000))';
   assertEndsAt('depth', source, {});
 });
 
-it('a measurement of the heap discounts garbage of any size, but not live data', () => {
+it('with heap measurement, garbage does not count against the memory limit, but live data does', () => {
   const maxMemoryBytes = 1_000_000;
   const garbage = 'for i = 1, 3e4 do local s = "key:" .. i .. ":suffix" end';
   assertEndsAt('memory', garbage, { maxMemoryBytes });
@@ -100,20 +100,20 @@ it('a measurement of the heap discounts garbage of any size, but not live data',
   assert.deepEqual(evaluate(large, { maxMemoryBytes, measureHeap: () => 0 }, machine), []);
 });
 
-it('measurements stay rare when the live data is just below the limit', () => {
+it('heap measurements stay rare when the live data is just below the memory limit', () => {
   let count = 0;
   const measureHeap = (): number => ((count += 1), 990_000);
   evaluate('for i = 1, 1e4 do local s = ("a"):rep(976) end', { maxMemoryBytes: 1_000_000, measureHeap }, machine);
   assert.ok(count <= 80, `${count} measurements for ten times the limit`);
 });
 
-it('comparing a string with a constant does not count it again after each append', () => {
+it('comparing a growing string with a constant does not charge its memory again after each append', () => {
   const source =
     "local s = '' for i = 1, 2000 do if s ~= '' then s = s .. ',' end s = s .. ('x'):rep(60) end return #s";
   assert.deepEqual(evaluate(source, { maxMemoryBytes: 1_000_000 }, machine), [121_999]);
 });
 
-describe('a slow operation spends steps in proportion', () => {
+describe('a slow operation is charged extra steps, so a loop of 1,000 reaches the step limit', () => {
   const sparse = `local t = {${Array.from({ length: 41 }, (_, bits) => `[2^${bits}] = 1`).join()}}`;
   const lengths = ['#t', 'table.getn(t)', 'unpack(t, 1, 1)'];
   const conversions = ['string.len(0.1)', '0.1 .. ""', 'cjson.encode(0.1)'];

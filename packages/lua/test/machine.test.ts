@@ -28,7 +28,7 @@ it('a function that a script registers keeps its upvalues between calls', () => 
   assert.equal(machine.call(registered, [3], {}), 5);
 });
 
-it('an error of a host function can be caught, and otherwise has the line of the call', () => {
+it("a host function's error can be caught by the script, and otherwise reports the calling line", () => {
   const machine = new Machine();
   machine.defineLibrary('host', {
     fail: (_, runtime) => {
@@ -44,7 +44,7 @@ it('an error of a host function can be caught, and otherwise has the line of the
   );
 });
 
-it('any other exception of the host passes through every protected call unchanged', () => {
+it('a host exception that is not a Lua error passes through protected calls unchanged', () => {
   const machine = new Machine();
   const scripts = [
     'pcall(host.fail)',
@@ -70,7 +70,7 @@ it('any other exception of the host passes through every protected call unchange
   assert.deepEqual(evaluate('return pcall(error, "x", 3)', {}, machine), [false, 'x']);
 });
 
-it('the host is called at the interval that it asks for, and can end the run', () => {
+it('onCheckpoint is called at the requested step interval, and can end the run', () => {
   const machine = new Machine();
   const stop = new Error('stop');
   const seen: number[] = [];

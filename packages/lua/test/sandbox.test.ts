@@ -62,7 +62,7 @@ it('no operation modifies a read-only table', () => {
   for (const source of attempts) assert.throws(() => evaluate(source, {}, machine), /modify a readonly table/, source);
 });
 
-it('a setting of cjson ends with its script', () => {
+it('a changed cjson setting is reset when the script ends', () => {
   const machine = new Machine();
   assert.deepEqual(evaluate('cjson.encode_number_precision(2) return cjson.encode(1.234)', {}, machine), ['1.2']);
   assert.deepEqual(evaluate('return cjson.encode(1.234)', {}, machine), ['1.234']);

@@ -7,7 +7,7 @@ import { apiPages } from '../../../tools/api/pages.ts';
 import { root } from '../../../tools/root.ts';
 
 for (const { path, text } of apiPages()) {
-  it(`${path} is fresh`, () => {
+  it(`${path} matches the current docstrings`, () => {
     const stored = existsSync(join(root, path)) ? readFileSync(join(root, path), 'utf8') : '';
     assert.ok(stored === text, `${path} is not what the docstrings say: npm run docs`);
   });

@@ -62,7 +62,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 };
 
 for (const nodes of [3, 5]) {
-  test(`${nodes} nodes that are cut, killed and stopped answer in one order`, async (t) => {
+  test(`${nodes} nodes stay linearizable under network partitions, kills and stops`, async (t) => {
     t.diagnostic(`TORC_SEED=${seed}`);
     const random = new SimRandom(`${seed} ${nodes}`);
     const ring = await cluster({ nodes });
@@ -95,7 +95,7 @@ for (const nodes of [3, 5]) {
   });
 }
 
-test('the judge fails a read at one behind a cut, which is stale by design', async (t) => {
+test('the linearizability checker detects a stale read at level one on a partitioned node', async (t) => {
   const ring = await cluster({ nodes: 3 });
   t.after(() => ring.close());
   const history = new SlotHistory('stale');

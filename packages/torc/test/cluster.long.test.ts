@@ -22,7 +22,7 @@ async function withCluster(options: ClusterOptions, work: (ring: Cluster) => Pro
 }
 
 describe('cluster', () => {
-  it('any node answers for any key', () =>
+  it('any node can read, write, scan and delete any key', () =>
     withCluster({ nodes: 5 }, async (ring) => {
       for (let n = 0; n < 50; n += 1) await ring.node(1 + (n % 5)).store.put(`k${n}`, `v${n}`);
       for (let n = 0; n < 50; n += 1) assert.equal(String(await ring.node(5 - (n % 5)).store.get(`k${n}`)), `v${n}`);
@@ -35,7 +35,7 @@ describe('cluster', () => {
       assert.equal(await ring.node(4).store.get('k'), undefined);
     }));
 
-  it('keeps nothing of calls that have been answered', () =>
+  it('completed calls leak no promises', () =>
     withCluster({ nodes: 3 }, async (ring) => {
       const promises = (): number => queryObjects(Promise, { format: 'count' });
       const calls = async (count: number): Promise<void> => {
@@ -48,14 +48,14 @@ describe('cluster', () => {
       assert.ok(more < 500, `${more} promises more after 1000 calls`);
     }));
 
-  it('takes writes right after the program was busy for longer than nodes may be silent', () =>
+  it('accepts a write right after the event loop was blocked for 1.2 s', () =>
     withCluster({ nodes: 3 }, async (ring) => {
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1200);
       const { homes } = await ring.store.put('k', 'v');
       assert.ok(homes.length >= 2);
     }));
 
-  it('goes on with a node killed, which has what it had written when it starts again', () =>
+  it('keeps accepting writes with one node killed, which serves them after its restart', () =>
     withCluster({ nodes: 3 }, async (ring) => {
       const applied: string[] = [];
       const lane = async (from: number): Promise<void> => {
@@ -77,7 +77,7 @@ describe('cluster', () => {
       for (const key of applied) assert.equal(String(await ring.node(2).store.get(key)), key.replace('k', 'v'));
     }));
 
-  it('a write that a killed node was carrying is unknown, and can be resolved', () =>
+  it('a write pending on a killed node fails with UnknownOutcome, and can be resolved on another node', () =>
     withCluster({ nodes: 3 }, async (ring) => {
       const write = ring.node(1).store.put('k', 'v', { id: 'mine' });
       const killed = ring.node(1).kill();
@@ -90,7 +90,7 @@ describe('cluster', () => {
       assert.equal(found, value === undefined ? 'not-seen' : 'applied');
     }));
 
-  it('a node that is stopped answers first what it was asked', () =>
+  it('a graceful stop completes the pending writes of the node first', () =>
     withCluster({ nodes: 3 }, async (ring) => {
       const writes = Array.from({ length: 40 }, (_, n) => ring.node(1).store.put(`k${n}`, `v${n}`));
       const stopped = ring.node(1).stop();
@@ -100,7 +100,7 @@ describe('cluster', () => {
       for (let n = 0; n < 40; n += 1) assert.equal(String(await ring.node(2).store.get(`k${n}`)), `v${n}`);
     }));
 
-  it('stops and starts cleanly, all of it, on a directory too', async () => {
+  it('data in a directory survives restarts of single nodes and of the whole cluster', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'torc-cluster-'));
     try {
       await withCluster({ nodes: 3, directory }, async (ring) => {
@@ -121,7 +121,7 @@ describe('cluster', () => {
     }
   });
 
-  it('cut in two, the larger side goes on, and the smaller one says that it cannot', () =>
+  it('in a network partition, strict writes succeed on the majority side and fail on the minority side', () =>
     withCluster({ nodes: 3, timeoutMs: 4000 }, async (ring) => {
       const [one] = ring.nodes;
       assert.ok(one !== undefined);
@@ -136,7 +136,7 @@ describe('cluster', () => {
       assert.equal(String(await ring.node(3).store.get('k', { level: 'all' })), shown);
     }));
 
-  it('answers say whether a majority stands behind them', () =>
+  it('results report `linearizable` with a majority, and `eventual` without one', () =>
     withCluster({ nodes: 3 }, async (ring) => {
       const { store } = ring.node(1);
       assert.equal((await store.put('met', 'met', { level: 'all', id: 'met' })).met, 'linearizable');
@@ -147,7 +147,7 @@ describe('cluster', () => {
       assert.deepEqual([met, values.map(String)], ['eventual', ['hinted']]);
     }));
 
-  it('a session goes on after it has read a write that was never committed', () =>
+  it('a session can still read a key after it has read a write that was rolled back', () =>
     withCluster({ nodes: 3, timeoutMs: 30_000 }, async (ring) => {
       const session = await until('a leader is cut off with a write', 120_000, async () => {
         ring.mend();
@@ -169,13 +169,13 @@ describe('cluster', () => {
       assert.equal(String(await session.get('k', { level: 'strict' })), 'kept');
     }));
 
-  it('local levels in three data centres', () =>
+  it('a write at each_quorum is readable at local_one in another data centre', () =>
     withCluster({ nodes: 3, dcs: ['a', 'b', 'c'] }, async (ring) => {
       await ring.node(1).store.put('k', 'v', { level: 'each_quorum' });
       assert.equal(String(await ring.node(3).store.get('k', { level: 'local_one' })), 'v');
     }));
 
-  it('sizes and names are checked', async () => {
+  it('an invalid node count, data centre list, node number or bucket name is rejected', async () => {
     await assert.rejects(cluster({ nodes: 0 }), has('invalid'));
     await assert.rejects(cluster({ nodes: 33 }), has('invalid'));
     await assert.rejects(cluster({ nodes: 1, dcs: [] }), has('invalid'));

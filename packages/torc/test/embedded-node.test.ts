@@ -51,7 +51,7 @@ class World {
   }
 }
 
-test('a write that the disk refuses is `full`, and a read behind it shows the old value', async () => {
+test('on a full disk a write fails with `full`, and a following read returns the old value', async () => {
   const world = new World();
   const { store } = await world.open();
   await world.outcomes(store.put('k', 'old'));
@@ -59,7 +59,7 @@ test('a write that the disk refuses is `full`, and a read behind it shows the ol
   assert.deepEqual(await world.outcomes(store.put('k', Buffer.alloc(100_000)), store.get('k')), ['full', 'old']);
 });
 
-test('a write that is aborted while its key is loaded is not made, and a close answers open calls', async () => {
+test('a write aborted while its key loads from disk is not applied, and close completes pending calls', async () => {
   const world = new World();
   const first = await world.open();
   await world.outcomes(first.store.put('k', 'old'));
@@ -72,7 +72,7 @@ test('a write that is aborted while its key is loaded is not made, and a close a
   assert.deepEqual(await world.outcomes((await world.open()).store.get('k')), ['old']);
 });
 
-test('after a failure of the disk writes are `unknown`, and only durable values are read', async () => {
+test('after a failed sync, writes fail with `unknown`, and reads return only durable values', async () => {
   const world = new World();
   const { store } = await world.open();
   await world.outcomes(store.put('kept', 'old'));
@@ -82,7 +82,7 @@ test('after a failure of the disk writes are `unknown`, and only durable values 
   assert.deepEqual(await world.outcomes(...later), ['unknown', 'closed', 'old', 'done']);
 });
 
-test('an error has the refusal or the disk error as its cause, and the text of that', async () => {
+test('a TorcError has the underlying Refusal or DiskError as its cause, and the same message', async () => {
   const world = new World();
   const first = await world.open();
   await world.outcomes(first.store.put('k', 'old'));
@@ -103,7 +103,7 @@ test('an error has the refusal or the disk error as its cause, and the text of t
   assert.deepEqual(await codesOf(store.put('k', Buffer.alloc(100_000))), ['full', 'disk-full']);
 });
 
-test('a read from memory sets no timer, and reads that wait for the disk keep their own keys', async (t) => {
+test('a read from memory sets no timer, and concurrent disk reads each return their own value', async (t) => {
   const world = new World();
   const first = await world.open();
   await world.outcomes(first.store.put('a', '1'), first.store.put('long', '2'));

@@ -30,7 +30,7 @@ const PRINTED: Readonly<Record<string, readonly string[]>> = {
 };
 
 for (const [name, lines] of Object.entries(PRINTED)) {
-  it(`examples: ${name}`, async () => {
+  it(`the example ${name} prints its expected output`, async () => {
     const text = readFileSync(join(root, 'examples', `${name}.ts`), 'utf8');
     const command = /Run it: (npm run [\w -]+)/.exec(text)?.[1] ?? '';
     const { stdout } = await run('sh', ['-c', command], { cwd: root, timeout: 300_000 });

@@ -9,7 +9,7 @@ import { open } from 'torc';
 
 const DESCRIPTORS = '/proc/self/fd';
 
-test('a start that fails lets go of every file', {
+test('a failed open leaks no file descriptors', {
   skip: !existsSync(DESCRIPTORS) && `no ${DESCRIPTORS} here`,
 }, async () => {
   const folder = await mkdtemp(join(tmpdir(), 'torc-start-'));

@@ -24,7 +24,7 @@ describe('open', () => {
     await rm(folder, { recursive: true });
   });
 
-  it('keeps what it acknowledged, bytes and text', async () => {
+  it('acknowledged binary and text values survive a close and reopen', async () => {
     const every = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
     await torc.put(every, every);
     await torc.put('gr\u00fcn', 'x');
@@ -38,14 +38,14 @@ describe('open', () => {
     await assert.rejects(torc.put('\ud800', 'x'), has('invalid'));
   });
 
-  it('deletes, and says whether there was something', async () => {
+  it('delete removes a key, and returns whether it existed', async () => {
     await torc.put('d', '1');
     assert.equal(await torc.delete('d'), true);
     assert.equal(await torc.delete('d'), false);
     assert.equal(await torc.get('d'), undefined);
   });
 
-  it('shows siblings where the bucket has them, and merges them by context', async () => {
+  it('a siblings bucket returns concurrent values, and a write with their context replaces them', async () => {
     const sets = torc.bucket('sets');
     await sets.put('s', '["a"]', { context: Context.EMPTY });
     await sets.put('s', '["b"]', { context: Context.EMPTY });
@@ -62,7 +62,7 @@ describe('open', () => {
     assert.equal(await sets.delete('s'), true);
   });
 
-  it('lets values go when their time has come', async () => {
+  it('an expired value is not returned, and invalid expiry options are rejected', async () => {
     await torc.put('gone', 'x', { expiresAtMs: 1000 });
     await torc.put('stays', 'x', { expiresInMs: 3_600_000 });
     assert.equal(await torc.get('gone'), undefined);
@@ -72,7 +72,7 @@ describe('open', () => {
     }
   });
 
-  it('scans all keys, or those that begin so', async () => {
+  it('scan returns all keys, or only those with a given prefix', async () => {
     const scanned = torc.bucket('db5');
     const keys = Array.from({ length: 1500 }, (_, n) => `k${n}`);
     await scanned.batch(keys.map((key) => ({ do: 'put', key, value: 'v' }) as const));
@@ -85,7 +85,7 @@ describe('open', () => {
     for await (const _ of scanned.scan()) break;
   });
 
-  it('runs batches: one key in its order, each with its outcome', async () => {
+  it('a batch runs operations on one key in order, and reports each result separately', async () => {
     const results = await torc.batch([
       { do: 'put', key: 'b', value: '1' },
       { do: 'get', key: 'b' },
@@ -100,7 +100,7 @@ describe('open', () => {
     await assert.rejects(torc.batch(tooMany), has('invalid'));
   });
 
-  it('ends calls by deadline and signal', async () => {
+  it('a call fails if its signal is aborted, its timeout is invalid or its level is impossible', async () => {
     await assert.rejects(torc.get('k', { signal: AbortSignal.abort() }), has('aborted'));
     await assert.rejects(torc.put('k', 'v', { signal: AbortSignal.abort() }), has('aborted'));
     assert.equal(await torc.get('k'), undefined);
@@ -108,26 +108,26 @@ describe('open', () => {
     await assert.rejects(torc.get('k', { level: 'two' }), has('level-impossible'));
   });
 
-  it('answers what became of a write by its id', async () => {
+  it('resolve reports whether the write with a given id was applied', async () => {
     await torc.put('named', 'v', { id: 'order-7' });
     assert.equal(await torc.resolve('named', 'order-7'), 'applied');
     assert.equal(await torc.resolve('named', 'order-8'), 'not-seen');
   });
 
-  it('is one process at a time, and says so', async () => {
+  it('a directory that is already open, or an invalid bucket option, is rejected', async () => {
     await assert.rejects(open(folder), has('io'));
     await assert.rejects(open(folder, { bucket: 'none' }), has('invalid'));
     await assert.rejects(open(folder, { buckets: [{ name: 'a', db: 16, conflict: 'latest' }] }), has('invalid'));
   });
 
-  it('a session is the same store', async () => {
+  it('a session can write, read and delete keys of its store', async () => {
     const session = torc.session();
     await session.put('own', '1');
     assert.equal(String(await session.get('own')), '1');
     assert.equal(await session.delete('own'), true);
   });
 
-  it('answers `closed` when it was closed; closing twice is fine', async () => {
+  it('calls on a closed store fail with `closed`, and closing twice is allowed', async () => {
     const [bucket, other] = [torc.bucket('db1'), torc.bucket('db3')];
     await other.close();
     await assert.rejects(other.get('k'), has('closed'));

@@ -55,7 +55,7 @@ export const wrong: number | undefined = read;
 await store.get('k', { level: 'most' });
 `;
 
-describe('torc, installed', { timeout: 900_000 }, () => {
+describe('the npm package', { timeout: 900_000 }, () => {
   let folder = '';
   let tarball = '';
 
@@ -85,7 +85,7 @@ describe('torc, installed', { timeout: 900_000 }, () => {
     await rm(join(directory, 'data'), { recursive: true });
   }
 
-  it('holds what was built, and neither sources nor tests', async () => {
+  it('contains the built files, and neither sources nor tests', async () => {
     const paths = (await outside(folder, 'tar', '-tzf', tarball)).trim().split('\n');
     for (const wanted of ['package.json', 'README.md', 'LICENSE', 'dist/torc/main.js', 'dist/torc/client.d.ts']) {
       assert.ok(paths.includes(`package/${wanted}`), `${wanted} is not in the tarball`);
@@ -97,7 +97,7 @@ describe('torc, installed', { timeout: 900_000 }, () => {
     );
   });
 
-  it('by npm, on every Node, with types for the defaults of each compiler', async () => {
+  it('installs with npm, runs on every supported Node version, and type-checks with each compiler', async () => {
     const directory = await project('npm');
     await outside(directory, 'npm', 'install', '--prefer-offline', tarball);
     assert.equal(await versionOf([join(directory, 'node_modules', '.bin', 'torc')]), version);
@@ -113,7 +113,7 @@ describe('torc, installed', { timeout: 900_000 }, () => {
     }
   });
 
-  it('by npm, for all projects, with the path that the manual gives', async () => {
+  it('installs globally with the npm command in the manual', async () => {
     const prefix = join(folder, 'global');
     const page = readFileSync(join(root, 'docs/operating/install.md'), 'utf8');
     const path = /^npm install --global --prefix \S+ (\S+)/m.exec(page)?.[1]?.replace('*', version) ?? '';
@@ -125,7 +125,7 @@ describe('torc, installed', { timeout: 900_000 }, () => {
     await serveOnce([command]);
   });
 
-  it('by npx, pnpm and yarn 1', async () => {
+  it('runs with npx, and installs with pnpm and Yarn 1', async () => {
     const directory = await project('npx');
     await cp(tarball, join(directory, 'torc.tgz'));
     assert.equal(await outside(directory, 'npx', '--yes', './torc.tgz', '--version'), `${version}\n`);
@@ -137,7 +137,7 @@ describe('torc, installed', { timeout: 900_000 }, () => {
     await works(yarn, newer);
   });
 
-  it('by npm, from the address of the repository', async () => {
+  it('installs with npm from a Git URL', async () => {
     const repository = join(folder, 'repository');
     // Skip `.git`: in a linked work tree, it is a file that points to the real repository.
     for (const path of filesUnder('', '').filter((name) => name !== '.git')) {

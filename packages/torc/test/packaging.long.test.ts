@@ -46,7 +46,7 @@ describe('the Dockerfile', { timeout: 240_000 }, () => {
   before(async () => (folder = await mkdtemp(join(tmpdir(), 'torc-image-'))));
   after(() => rm(folder, { recursive: true, force: true }));
 
-  it('copies what is there, and packs with a script that is there', () => {
+  it('copies only files that exist, and builds with an existing npm script', () => {
     const [all, packed] = argumentsOf('COPY');
     assert.equal(all, '. .');
     const ignored = readFileSync(join(root, 'packaging/docker/Dockerfile.dockerignore'), 'utf8').split('\n');
@@ -64,7 +64,7 @@ describe('the Dockerfile', { timeout: 240_000 }, () => {
     assert.match(version, /^\d/);
   });
 
-  it('serves metrics beside a service of Kubernetes that takes the place of its variable', () => {
+  it('also sets the metrics port in a config file, in case Kubernetes overwrites TORC_METRICS_PORT', () => {
     const variables = argumentsOf('ENV').join(' ');
     const [, port = '', file = ''] =
       argumentsOf('RUN')
@@ -73,7 +73,7 @@ describe('the Dockerfile', { timeout: 240_000 }, () => {
     assert.ok(variables.includes(`TORC_METRICS_PORT=${port} `) && variables.endsWith(`TORC_CONFIG=${file}`), variables);
   });
 
-  it('installs the package, and what it starts serves and is healthy', { skip: machine === undefined }, async () => {
+  it('installs the package, and starts a node that becomes healthy', { skip: machine === undefined }, async () => {
     const tarball = pack(join(folder, 'torc'));
     const install = argumentsOf('RUN').find((command) => command.startsWith('npm install')) ?? '';
     const prefix = join(folder, 'global');
@@ -120,8 +120,8 @@ describe('the Dockerfile', { timeout: 240_000 }, () => {
   });
 });
 
-describe('the unit for systemd', () => {
-  it('starts torc with what it knows', () => {
+describe('the systemd unit', () => {
+  it('runs torc start, with only variables that correspond to its options', () => {
     assert.match(unit, /^ExecStart=\/usr\/local\/bin\/torc start \$TORC_FLAGS$/m);
     const main = join(root, 'packages/cli/src/main.ts');
     const help = execFileSync(process.execPath, ['--conditions=torc-src', main, 'start', '--help'], {
@@ -151,7 +151,7 @@ describe('the unit for systemd', () => {
     );
   });
 
-  it('is what systemd takes, with ring.conf', {
+  it('passes systemd-analyze verify, together with ring.conf and the backup units', {
     skip: !verifies && 'systemd-analyze is not installed (Debian: systemd)',
   }, async () => {
     const folder = await mkdtemp(join(tmpdir(), 'torc-unit-'));

@@ -32,7 +32,7 @@ async function assertDelivers(publisher: Store, subscriber: Store): Promise<void
   await assert.rejects(subscriber.subscribe('*'.repeat(2000), { patterns: true }), { code: 'invalid' });
 }
 
-test('an embedded node delivers messages, and bounds those that are unread', async (t) => {
+test('an embedded node delivers messages, and closes a subscription with too many unread bytes', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'torc-pubsub-'));
   t.after(() => rm(folder, { recursive: true }));
   const torc = await open(folder);
@@ -66,7 +66,7 @@ test('a cluster delivers between nodes, and a subscription fails when its node i
   await ring.close();
 });
 
-test('a network client subscribes again after a lost connection, until its user loses the channel', async () => {
+test('a network client resubscribes after a lost connection, and fails when channel access is revoked', async () => {
   await using node = await TorcProcess.start();
   using admin = await RawClient.connect(node.port);
   await admin.command('ACL', 'SETUSER', 'app', 'on', '>secret', '+@all', '&*');

@@ -14,7 +14,7 @@ async function keysOf(store: Store, prefix: string): Promise<string[]> {
 }
 
 for (const isLone of [true, false]) {
-  describe(isLone ? 'open' : 'cluster', () => {
+  describe(isLone ? 'a store on a standalone node' : 'a store on a cluster', () => {
     const buckets = [{ name: 'sets', db: 2, conflict: 'siblings' }] as const;
     let folder: string;
     let torc: Torc | Cluster;
@@ -29,7 +29,7 @@ for (const isLone of [true, false]) {
       await rm(folder, { recursive: true });
     });
 
-    it('lists and deletes a sibling that outlives a newer one, and only where the bucket keeps siblings', async () => {
+    it('a sibling is still listed and deletable after a newer one expires, only in a siblings bucket', async () => {
       for (const [name, isKept] of [
         ['sets', true],
         ['default', false],
@@ -44,7 +44,7 @@ for (const isLone of [true, false]) {
       }
     });
 
-    it('refuses a context that would use up the stamps, and goes on writing', async () => {
+    it('rejects a context with a timestamp near the maximum, and still accepts later writes', async () => {
       const store = bucket('db1');
       const context = Context.of([{ actor: 1, since: 1, upto: MAX_STAMP - 2 }]);
       await assert.rejects(store.put('k', 'v', { context }), { code: 'invalid' });
@@ -57,14 +57,14 @@ for (const isLone of [true, false]) {
       assert.equal(await bucket('db1').get(key), undefined);
     });
 
-    it('takes a prefix as bytes, not as a pattern', async () => {
+    it('treats a scan prefix as literal bytes, not as a glob pattern', async () => {
       const store = bucket('db3');
       const keys = ['*a', '?b', '[c]', '\\d', '\u00fc'];
       for (const key of keys) await store.put(key, 'v');
       for (const key of keys) assert.deepEqual(await keysOf(store, key.charAt(0)), [key]);
     });
 
-    it('hands out values that share no bytes with the store', async () => {
+    it('returned values share no memory with the store', async () => {
       const store = bucket('db4');
       await store.put('k', 'old');
       (await store.get('k'))?.fill(0);

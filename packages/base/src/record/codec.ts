@@ -3,8 +3,8 @@
  * `docs/internals/formats/record.md`.
  *
  * A record holds a key's concurrent versions (siblings). The winning sibling's fields come first, at fixed offsets.
- * Nearly every record has a single sibling, and can therefore be read and rewritten without decoding (`single.ts`). The
- * encoding is canonical: equal records have equal bytes.
+ * Nearly every record has a single sibling, and can therefore be read and rewritten without decoding
+ * (`encoded-record.ts`). The encoding is canonical: equal records have equal bytes.
  */
 import { assert } from '../assert.ts';
 import { copyBytes, readU16, readU32, readU53, writeU16, writeU32, writeU53 } from '../bytes.ts';

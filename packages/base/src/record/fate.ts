@@ -3,7 +3,7 @@
  * and an expired version acts as a tombstone, so expiry never resurrects an older version.
  *
  * Versions with the same operation id are deduplicated here, at read time. Merging keeps all of them, because dropping
- * duplicates there would not be associative (see `fate.test.ts`).
+ * duplicates there would not be associative (see `visibility.test.ts`).
  */
 import { sameId, type Sibling, type TorcRecord } from './record.ts';
 

@@ -4,7 +4,7 @@
  * intervals. The new value is stored after the vector.
  *
  * The record starts at offset `at` of the DataView `words`. A DataView reads a 32-bit word in one load, where a byte
- * array needs four. `in-place.prop.test.ts` checks the results against `single.ts`.
+ * array needs four. `in-place.prop.test.ts` checks the results against `encoded-record.ts`.
  */
 import { FLAG_TOMBSTONE, INTERVAL_BYTES, WINNER_BYTES } from './codec.ts';
 import { blindFlags, type BlindVersion, recordVersionOf } from './single.ts';

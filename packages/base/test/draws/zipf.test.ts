@@ -18,13 +18,13 @@ function shares(seed: number): Uint32Array {
   return counts;
 }
 
-describe('zipfian draws', () => {
-  test('the hottest of 100 000 keys should get 7.8 %', () => {
+describe('Zipfian distribution', () => {
+  test('the theoretical share of the hottest of 100,000 keys is 7.8 %', () => {
     assert.ok(Math.abs(hottestShare(keys) - 0.078) < 0.0005, `${hottestShare(keys)}`);
   });
 
   for (const seed of [1, 2]) {
-    test(`with seed ${seed} it gets that, within four deviations of sampling`, () => {
+    test(`the hottest key is drawn within four standard deviations of its theoretical share (seed ${seed})`, () => {
       const counts = shares(seed);
       const hottest = counts.indexOf(counts.reduce((most, count) => Math.max(most, count), 0));
       assert.equal(hottest, scrambler(keys)(0));
@@ -35,7 +35,7 @@ describe('zipfian draws', () => {
     });
   }
 
-  test('the second key gets half as much, about, and a tenth of the keys get most of it', () => {
+  test('the second key is drawn about half as often as the first, and the top 10 % get most draws', () => {
     const sorted = shares(3).toSorted((a, b) => b - a);
     const ratio = (sorted[0] ?? 0) / (sorted[1] ?? 1);
     assert.ok(ratio > 1.8 && ratio < 2.2, `${ratio}`);
@@ -43,7 +43,7 @@ describe('zipfian draws', () => {
     assert.ok(tenth > 0.75 && tenth < 0.9, `${tenth}`);
   });
 
-  test('hot keys are not those that were put first', () => {
+  test('hot keys are not concentrated among the lowest key numbers', () => {
     const counts = shares(4);
     const first = counts.subarray(0, keys / 10).reduce((sum, count) => sum + count, 0) / draws;
     assert.ok(first < 0.3, `${first}`);
@@ -52,7 +52,7 @@ describe('zipfian draws', () => {
 
 describe('permutations', () => {
   for (const count of [1, 2, 3, 1000, 65_536, 100_000]) {
-    test(`each of ${count} numbers comes out once`, () => {
+    test(`the permutation of ${count} integers yields each exactly once`, () => {
       const scramble = scrambler(count);
       const seen = new Set(Array.from({ length: count }, (_, number) => scramble(number)));
       assert.equal(seen.size, count);
@@ -60,7 +60,7 @@ describe('permutations', () => {
     });
   }
 
-  test('no two numbers of a run are mixed into one', () => {
+  test('mix32 has no collisions on 50,000 consecutive integers', () => {
     const seen = new Set(Array.from({ length: 50_000 }, (_, number) => mix32(number)));
     assert.equal(seen.size, 50_000);
   });

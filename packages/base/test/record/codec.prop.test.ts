@@ -24,7 +24,7 @@ import { anyRecord } from './arbitrary.ts';
 
 const RUNS = { numRuns: 2000 };
 
-test('a record survives its bytes, and equal records have equal bytes', () => {
+test('a record round-trips through its encoding, and equal records have equal bytes', () => {
   fc.assert(
     fc.property(anyRecord, (record) => {
       const bytes = encodeRecord(record);
@@ -37,7 +37,7 @@ test('a record survives its bytes, and equal records have equal bytes', () => {
   );
 });
 
-test('every truncation, every extra byte and every flipped bit is an error or a record that encodes to those bytes', () => {
+test('a truncated, extended or bit-flipped record is rejected, or re-encodes to the same bytes', () => {
   fc.assert(
     fc.property(anyRecord, fc.nat(), (record, pick) => {
       const bytes = encodeRecord(record);
@@ -56,7 +56,7 @@ test('every truncation, every extra byte and every flipped bit is an error or a 
   );
 });
 
-test('arbitrary bytes are never anything but a record or a CodecError', () => {
+test('decoding arbitrary bytes returns a record or throws a CodecError', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       try {
@@ -69,7 +69,7 @@ test('arbitrary bytes are never anything but a record or a CodecError', () => {
   );
 });
 
-test('in place: the winner reads as the decoded record says', () => {
+test("the winning version's fields read from the encoded bytes match the decoded record", () => {
   fc.assert(
     fc.property(
       anyRecord,
@@ -94,7 +94,7 @@ test('in place: the winner reads as the decoded record says', () => {
   );
 });
 
-test('in place: a blind write makes the same bytes as the long way', () => {
+test('a blind write encoded directly gives the same bytes as recordAfterWrite and encodeRecord', () => {
   const anyOld = fc.option(anyRecord, { nil: undefined });
   fc.assert(
     fc.property(
@@ -148,14 +148,14 @@ function blindWrite(
   return into;
 }
 
-test('in place: a vector that may have to be pruned is left to the long way', () => {
+test('the blind-write fast path declines a version vector that may need pruning', () => {
   const vector = Array.from({ length: 50 }, (_, i) => ({ actor: i + 10, since: 1, upto: 1 }));
   const record = { vector, siblings: [{ dot: { actor: 10, stamp: 1 }, value: new Uint8Array(1) }] };
   assert.equal(blindIntervals(encodeRecord(record), 0, 1, 0), -1);
   assert.equal(blindIntervals(encodeRecord(record), 0, 10, 0), 50);
 });
 
-test('in place: an expired value becomes the tombstone that the codec makes of it', () => {
+test('writeExpiredAsTombstone gives the same bytes as encoding the equivalent tombstone', () => {
   fc.assert(
     fc.property(anyRecord, ({ vector, siblings }) => {
       const { expiresAtMs: _, ...version } = siblings[0] ?? assert.fail();

@@ -10,7 +10,7 @@ import { writeRecord } from '@torc/base/record/write';
 import fc from 'fast-check';
 import { anyRecord } from './arbitrary.ts';
 
-test('a blind write over a record makes the same bytes as the long way', () => {
+test('overwriting a record in place gives the same bytes as recordAfterWrite and encodeRecord', () => {
   const anyId = fc.option(fc.uint8Array({ minLength: 1, maxLength: 64 }), { nil: undefined });
   let rewritten = 0;
   fc.assert(
@@ -64,7 +64,7 @@ test('a blind write over a record makes the same bytes as the long way', () => {
   assert.ok(rewritten > 200, `only ${rewritten} of the records could be written over`);
 });
 
-test('the first record of a key has the same bytes as the long way, whatever stood in its place', () => {
+test('writeInitialRecord gives the same bytes as encodeRecord, even in a buffer that is not zeroed', () => {
   const time = fc.integer({ min: 1, max: 2 ** 50 });
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 2 ** 32 - 1 }), time, time, (actor, stamp, expiresAtMs) => {

@@ -23,7 +23,7 @@ test('merge is associative', () => {
   );
 });
 
-test('merge is idempotent, and merging in what is known already changes nothing', () => {
+test('merge is idempotent, and merging an already included record changes nothing', () => {
   fc.assert(
     fc.property(anyRecord, anyRecord, (a, b) => {
       assert.deepEqual(mergeRecords(a, structuredClone(a)), a);
@@ -34,7 +34,7 @@ test('merge is idempotent, and merging in what is known already changes nothing'
   );
 });
 
-test('a merged record keeps exactly what one side holds and the other holds too or has not seen', () => {
+test('merge keeps a sibling exactly if the other record also has it or has not seen it', () => {
   fc.assert(
     fc.property(anyRecord, anyRecord, (a, b) => {
       const name = (s: { dot: { actor: number; stamp: number } }): string => `${s.dot.actor}@${s.dot.stamp}`;
@@ -49,7 +49,7 @@ test('a merged record keeps exactly what one side holds and the other holds too 
   );
 });
 
-test('a union of vectors is a vector, and covers what either covers and no more', () => {
+test('the union of two version vectors is valid, and covers exactly the writes that either covers', () => {
   fc.assert(
     fc.property(anyVector, anyVector, (a, b) => {
       const union = unionVectors(a, b);

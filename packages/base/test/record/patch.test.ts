@@ -29,7 +29,7 @@ function drawBase(random: SimRandom): TorcRecord {
   return typedRecord(random.pick([HASH, PAGE] as const), STAMP, drawBytes(random, random.below(300)));
 }
 
-test('a chain of patches yields the bytes of the whole records', () => {
+test('applying a chain of patches gives the same bytes as encoding each resulting record', () => {
   const random = new SimRandom(1);
   for (let chain = 0; chain < 40; chain += 1) {
     let record = drawBase(random);
@@ -41,7 +41,7 @@ test('a chain of patches yields the bytes of the whole records', () => {
   }
 });
 
-test('a patch applies to no other version, and to no string, tombstone or record with siblings', () => {
+test('a patch is rejected for any other base version, and for a string, tombstone or record with siblings', () => {
   const random = new SimRandom(2);
   const base = typedRecord(HASH, STAMP, drawBytes(random, 100));
   const { patch, result } = drawPatch(random, base, STAMP + 5);

@@ -23,11 +23,11 @@ function sixtyWrites(gap: number): TorcRecord {
   return record as TorcRecord;
 }
 
-test('sixty actors over ten minutes are not pruned: no entry is older than 24 h', () => {
+test('a version vector of 60 entries is not pruned while no entry is older than 24 h', () => {
   assert.equal(sixtyWrites(10_000 * STAMPS_PER_MS).vector.length, ACTORS);
 });
 
-test('sixty actors a day apart are pruned to 50 entries, oldest first', () => {
+test('a version vector of 60 entries written a day apart is pruned to the newest 50', () => {
   const record = sixtyWrites(DAY + 1);
   assert.equal(record.vector.length, PRUNE_ABOVE_ENTRIES);
   assert.deepEqual(
@@ -36,7 +36,7 @@ test('sixty actors a day apart are pruned to 50 entries, oldest first', () => {
   );
 });
 
-test('a vector with exactly 50 entries is left alone, however old', () => {
+test('a version vector with exactly 50 entries is not pruned, however old they are', () => {
   let record: TorcRecord | undefined;
   for (let n = 1; n <= PRUNE_ABOVE_ENTRIES; n += 1) {
     record = writeRecord(record, { value: value(n) }, { actor: n, stamp: n * (DAY + 1) }, { lineageFloor: 0 });
@@ -44,7 +44,7 @@ test('a vector with exactly 50 entries is left alone, however old', () => {
   assert.equal(record?.vector.length, PRUNE_ABOVE_ENTRIES);
 });
 
-test('an entry that a sibling stands in is never pruned', () => {
+test('a version vector entry that covers a current sibling is never pruned', () => {
   let record = writeRecord(undefined, { value: value(1) }, { actor: 1, stamp: 1 }, { lineageFloor: 0 });
   for (let n = 2; n <= ACTORS; n += 1) {
     // The context omits the first write, so the first write remains a sibling.
@@ -62,7 +62,7 @@ test('pruning happens on new writes only: merge never prunes', () => {
   assert.equal(mergeRecords(padded, a).vector.length, PRUNE_ABOVE_ENTRIES + 1);
 });
 
-test('a pruned and an unpruned replica do not send the record back and forth, and lose nothing', () => {
+test('a pruned and an unpruned replica have the same siblings, before and after merging', () => {
   let unpruned: TorcRecord | undefined;
   let pruned: TorcRecord | undefined;
   for (let n = 1; n <= ACTORS; n += 1) {
@@ -81,7 +81,7 @@ test('a pruned and an unpruned replica do not send the record back and forth, an
   );
 });
 
-test('what was forgotten by pruning can come back as a false sibling, never hide an unseen write', () => {
+test('a version pruned from the vector can reappear as a false sibling, but does not win', () => {
   const record = sixtyWrites(DAY + 1);
   const first = writeRecord(undefined, { value: value(1) }, { actor: 1, stamp: DAY + 1 }, { lineageFloor: 0 });
   const merged = mergeRecords(record, first);

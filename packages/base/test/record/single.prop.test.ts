@@ -24,7 +24,7 @@ function decoded(bytes: Uint8Array): TorcRecord | undefined {
   }
 }
 
-test('bytes pass as a record with one sibling when decoding them gives one, damaged or not', () => {
+test('isSingleSiblingRecord agrees with decodeRecord on intact and bit-flipped records', () => {
   let passed = 0;
   fc.assert(
     fc.property(anyRecord, fc.boolean(), fc.nat(), fc.nat(7), (record, isDamaged, place, bit) => {
@@ -43,7 +43,7 @@ test('bytes pass as a record with one sibling when decoding them gives one, dama
   assert.equal(isSingleRecord(new Uint8Array(31), 0, 31), false);
 });
 
-test('what supersedes a record is their merge, byte for byte', () => {
+test('when supersedes is true, merging the two records gives exactly the bytes of the newer one', () => {
   let found = 0;
   const check = (next: TorcRecord, old: TorcRecord): void => {
     const [a, b] = [encodeRecord(next), encodeRecord(old)];

@@ -20,7 +20,7 @@ function vectorOf(intervals: number): VersionVector {
   return Array.from({ length: intervals }, (_, actor) => ({ actor, since: 1, upto: Number.MAX_SAFE_INTEGER }));
 }
 
-test('a vector comes back as it was, wherever it lies', () => {
+test('a version vector round-trips through its encoding at any buffer offset', () => {
   fc.assert(
     fc.property(anyVector, fc.nat(5), fc.nat(5), (vector, before, after) => {
       const bytes = encodeVector(vector);
@@ -34,7 +34,7 @@ test('a vector comes back as it was, wherever it lies', () => {
   );
 });
 
-test('its intervals are the bytes that a record has', () => {
+test('a standalone version vector encodes its intervals as a record does', () => {
   fc.assert(
     fc.property(anyRecord, (record) => {
       const bytes = encodeVector(record.vector);
@@ -44,7 +44,7 @@ test('its intervals are the bytes that a record has', () => {
   );
 });
 
-test('changed bytes are a CodecError or a vector of exactly those bytes', () => {
+test('a corrupt version vector is rejected, or re-encodes to the same bytes', () => {
   const seen = { read: 0, refused: 0 };
   fc.assert(
     fc.property(anyVector, fc.nat(), fc.nat(255), fc.boolean(), (vector, pick, byte, isCut) => {
@@ -64,7 +64,7 @@ test('changed bytes are a CodecError or a vector of exactly those bytes', () => 
   assert.ok(seen.read > 500 && seen.refused > 500, JSON.stringify(seen));
 });
 
-test('each rule refuses what breaks it', () => {
+test('an empty, truncated, unordered or overlapping version vector is rejected with its reason', () => {
   const one = encodeVector([{ actor: 1, since: 5, upto: 9 }]);
   refused(new Uint8Array(0), /it is empty/);
   refused(Uint8Array.of(2, ...one.subarray(1)), /unknown version/);
@@ -78,7 +78,7 @@ test('each rule refuses what breaks it', () => {
   refused(unsafe, /invalid bounds/);
 });
 
-test('a vector has 65535 intervals and no more', () => {
+test('a version vector may have 65535 intervals, and one more is rejected', () => {
   const bytes = encodeVector(vectorOf(MAX_INTERVALS));
   assert.equal(decodeVector(bytes).length, MAX_INTERVALS);
   assert.throws(() => encodeVector(vectorOf(MAX_INTERVALS + 1)), InvariantError);

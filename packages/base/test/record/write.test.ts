@@ -36,17 +36,17 @@ const d4 = put(d2, SZ, 4, 'D4', d2.vector);
 const conflict = mergeRecords(d3, d4);
 const d5 = put(conflict, SX, 5, 'D5', conflict.vector);
 
-test('a client writes D1 at Sx', () => {
+test('Dynamo example: the first write, D1 at node Sx, creates a vector with one interval', () => {
   assert.deepEqual(values(d1), ['D1']);
   assert.deepEqual(d1.vector, [{ actor: SX, since: 1, upto: 1 }]);
 });
 
-test('it updates D1 to D2 at Sx: D2 covers D1, one interval of Sx', () => {
+test('Dynamo example: D2 at the same node supersedes D1 and extends its interval', () => {
   assert.deepEqual(values(d2), ['D2']);
   assert.deepEqual(d2.vector, [{ actor: SX, since: 1, upto: 2 }]);
 });
 
-test('from D2 one client writes D3 at Sy', () => {
+test('Dynamo example: D3 at node Sy supersedes D2 and adds an interval for Sy', () => {
   assert.deepEqual(values(d3), ['D3']);
   assert.deepEqual(d3.vector, [
     { actor: SX, since: 1, upto: 2 },
@@ -54,42 +54,42 @@ test('from D2 one client writes D3 at Sy', () => {
   ]);
 });
 
-test('from D2 another client writes D4 at Sz', () => {
+test('Dynamo example: D4 at node Sz supersedes D2 and does not cover the concurrent D3', () => {
   assert.deepEqual(values(d4), ['D4']);
   assert.equal(covers(d4.vector, { actor: SY, stamp: 3 }), false);
 });
 
-test('a reader sees the conflict D3 ∥ D4', () => {
+test('Dynamo example: merging the concurrent D3 and D4 keeps both as siblings', () => {
   assert.deepEqual(values(conflict), ['D3', 'D4']);
   assert.deepEqual(values(mergeRecords(d4, d3)), ['D3', 'D4']);
 });
 
-test('it reconciles and writes D5, which covers both', () => {
+test('Dynamo example: D5, written with the merged context, supersedes every earlier version', () => {
   assert.deepEqual(values(d5), ['D5']);
   for (const stale of [d1, d2, d3, d4, conflict]) assert.deepEqual(values(mergeRecords(d5, stale)), ['D5']);
 });
 
-test('a write with a context leaves what it did not see', () => {
+test('a write with a context keeps the siblings that the context does not cover', () => {
   const record = put(conflict, SX, 6, 'D6', d3.vector);
   assert.deepEqual(values(record), ['D4', 'D6']);
 });
 
-test('a write with an empty context leaves everything', () => {
+test('a write with an empty context keeps all existing siblings', () => {
   assert.deepEqual(values(put(conflict, SX, 6, 'D6', [])), ['D3', 'D4', 'D6']);
 });
 
-test('a blind write takes the local vector as its context: it replaces what its writer holds, and only that', () => {
+test('a blind write supersedes the versions on its own replica, but not concurrent ones elsewhere', () => {
   const blind = put(d3, SY, 6, 'D6');
   assert.deepEqual(values(blind), ['D6']);
   assert.deepEqual(values(mergeRecords(blind, d4)), ['D4', 'D6']);
 });
 
-test('a stamp that is not above its context is a bug', () => {
+test('a write whose timestamp is not above its context throws an InvariantError', () => {
   assert.throws(() => put(d2, SX, 2, 'again'), InvariantError);
   assert.throws(() => put(undefined, SY, 2, 'low', d2.vector), InvariantError);
 });
 
-test('a forgetful writer never covers its own lost sibling', () => {
+test('a node that has lost one of its own writes does not supersede it with a new write', () => {
   const lost = put(d2, SX, 7, 'lost');
   const atSy = mergeRecords(d2, lost);
   // Node Sx restarts with only the record `d2`. Its lineage floor is above every timestamp that it may have used.

@@ -21,7 +21,7 @@ const A1 = Context.of([{ actor: 1, since: 5, upto: 9 }]);
 const A2 = Context.of([{ actor: 1, since: 5, upto: 12 }]);
 const B = Context.of([{ actor: 2, since: 1, upto: 1 }]);
 
-it('a string is its UTF-8 bytes; what has none is refused; bytes are copied', () => {
+it('bytesOf encodes strings as UTF-8, rejects unpaired surrogates and copies byte arrays', () => {
   assert.deepEqual([...bytesOf('key', 'a\u00e9\u{1f600}')], [0x61, 0xc3, 0xa9, 0xf0, 0x9f, 0x98, 0x80]);
   // Not normalized: two spellings are two keys.
   assert.notDeepEqual(bytesOf('key', '\u00e9'), bytesOf('key', 'e\u0301'));
@@ -34,7 +34,7 @@ it('a string is its UTF-8 bytes; what has none is refused; bytes are copied', ()
   assert.deepEqual([...copy], [1, 2]);
 });
 
-it('a context goes through a text, and knows what it has seen', () => {
+it('a Context round-trips through its string form, and supports covers and union', () => {
   assert.deepEqual(Context.parse(A1.toString()).vector, A1.vector);
   assert.equal(Context.parse(Context.EMPTY.toString()).covers(A1), false);
   assert.equal(A2.covers(A1), true);
@@ -43,7 +43,7 @@ it('a context goes through a text, and knows what it has seen', () => {
   for (const text of ['', '0', 'zz', '02', '01ff']) assert.throws(() => Context.parse(text), invalid, text);
 });
 
-it('resolvers: the winner, and the union of sets in any order', () => {
+it('the resolver latest picks the first value, and unionOfSets merges values in any order', () => {
   const [x, y] = [Buffer.from('["b","a"]'), Buffer.from('["c","a"]')];
   assert.equal(latest([x, y]), x);
   assert.equal(String(unionOfSets([x, y])), '["a","b","c"]');
@@ -51,7 +51,7 @@ it('resolvers: the winner, and the union of sets in any order', () => {
   assert.throws(() => unionOfSets([Buffer.from('{}')]), TypeError);
 });
 
-it('levels and ids', () => {
+it('checkLevel rejects invalid levels, and an operation id is shown as text or hex', () => {
   for (const level of ['one', 'each_quorum', 1, 16] as const) assert.equal(checkLevel(level), level);
   for (const level of [0, 17, 1.5, 'session', 'ONE']) assert.throws(() => checkLevel(level as 'one'), invalid);
   assert.equal(idText(Buffer.from('order-7')), 'order-7');
@@ -59,7 +59,7 @@ it('levels and ids', () => {
   assert.equal(idText(Buffer.from('0xab')), '0x30786162', 'a server would read 0xab as one byte');
 });
 
-it('a batch runs keys side by side, and one key in its order', async () => {
+it('a batch runs different keys concurrently, and operations on one key in order', async () => {
   const log: string[] = [];
   let underWay = 0;
   let most = 0;
@@ -84,7 +84,7 @@ it('a batch runs keys side by side, and one key in its order', async () => {
   assert.equal(most, 3);
 });
 
-it('the budget empties by second attempts and fills by successes', () => {
+it('each retry takes a token from the retry budget, and successes refill it up to its limit', () => {
   const budget = new RetryBudget({ tokens: 2, perSuccess: 0.5 });
   assert.deepEqual([budget.take(), budget.take(), budget.take()], [true, true, false]);
   budget.succeeded();
@@ -95,7 +95,7 @@ it('the budget empties by second attempts and fills by successes', () => {
   assert.deepEqual([budget.take(), budget.take(), budget.take()], [true, true, false]);
 });
 
-it('a table of slots is believed only where it is one', () => {
+it('SlotTable parses a valid CLUSTER SLOTS reply and rejects malformed ranges', () => {
   const place = [Buffer.from('h'), 7, Buffer.from('id'), []];
   const table = SlotTable.of([[0, 16_383, place, place]]);
   assert.deepEqual(table.replicasOf(Buffer.from('x')), ['h:7', 'h:7']);
@@ -136,7 +136,7 @@ describe('a session', () => {
   }
   const reading = (context: Context): Reading => ({ values: [Buffer.from('v')], context });
 
-  it('reads what it wrote at strict, and the rest as it is told', async () => {
+  it('reads keys that it has written at level strict, and other keys at the requested level', async () => {
     const { session, levels } = over([]);
     await session.read('other', { level: 'one' });
     await session.put('k', 'v');
@@ -145,7 +145,7 @@ describe('a session', () => {
     assert.deepEqual(levels, ['one', 'strict', 'strict', 'strict']);
   });
 
-  it('asks again at strict what has not seen what it saw, and never shows it', async () => {
+  it('repeats a stale read at level strict, and fails if the result is still stale', async () => {
     const { session, levels } = over([reading(A2), reading(A1), reading(A2), reading(A1), reading(A1)]);
     await session.read('k', { level: 'one' });
     assert.equal((await session.read('k', { level: 'one' })).context, A2);
@@ -155,14 +155,14 @@ describe('a session', () => {
 
   const committed = (context: Context): Reading => ({ ...reading(context), met: 'linearizable' });
 
-  it('goes on when the leader has undone a version that it saw, and asks no stale replica again', async () => {
+  it('accepts that the leader rolled back a version it had read, and then reads that key at strict', async () => {
     const { session, levels } = over([reading(A2), reading(A1), committed(A1), committed(A1)]);
     await session.read('k', { level: 'one' });
     for (let n = 0; n < 2; n += 1) assert.equal((await session.read('k', { level: 'one' })).context, A1);
     assert.deepEqual(levels, ['one', 'one', 'strict', 'strict']);
   });
 
-  it('waits for a hint that it saw, which the leader is still to get', async () => {
+  it('fails reads until the leader has received a hinted write that the session has read', async () => {
     const hinted = A1.union(Context.of([{ actor: hintActorOf(2), since: 20, upto: 20 }]));
     const { session } = over([reading(hinted), committed(A1), committed(A1), committed(hinted)]);
     await session.read('k', { level: 'one' });
@@ -170,7 +170,7 @@ describe('a session', () => {
     assert.equal((await session.read('k')).context, hinted);
   });
 
-  it('takes no version for undone that it saw while the leader was being asked', async () => {
+  it('does not treat a version read during a concurrent strict read as rolled back', async () => {
     let answer: (late: Reading) => void = () => {};
     const late = new Promise<Reading>((resolve) => (answer = resolve));
     const { session, levels } = over([reading(A1), reading(Context.EMPTY), late, reading(A2)]);

@@ -19,7 +19,7 @@ function ring(replies: Readonly<Record<string, string>>): FakeMachine {
   return new FakeMachine(([name = '']) => replies[name] ?? usual[name] ?? '+OK\r\n');
 }
 
-it('a URL is read as other Redis clients read it', () => {
+it('a Redis URL is parsed into its parts, and an invalid one is rejected without showing the password', () => {
   const full = { host: '::1', port: 7379, isTls: true, user: 'a b', password: 'p/ä@', bucket: 3 };
   assert.deepEqual(parseRedisUrl(' "REDISS://a%20b:p%2Fä@@[::1]:7379/3"\r\n'), full);
   const bare = { host: 'db', port: 6379, isTls: false, user: undefined, password: 'p', bucket: undefined };
@@ -36,7 +36,7 @@ it('a URL is read as other Redis clients read it', () => {
   }
 });
 
-it('every connection logs in and selects before anything else', async () => {
+it('every connection sends AUTH and SELECT before any other command', async () => {
   const machine = ring({});
   const store = await machine.drive(connectWith(machine, { url: 'redis://app:p@seed:1/2' }));
   await machine.drive(store.delete('k'));
@@ -46,7 +46,7 @@ it('every connection logs in and selects before anything else', async () => {
   }
 });
 
-it('a missing or wrong password is denied', async () => {
+it('connecting with a missing or wrong password fails with `denied`', async () => {
   const wrong = ring({ AUTH: '-WRONGPASS no\r\n', SELECT: '-NOAUTH no\r\n' });
   await assert.rejects(wrong.drive(connectWith(wrong, { url: 'redis://:p@a:1/2' })), {
     code: 'denied',
@@ -56,7 +56,7 @@ it('a missing or wrong password is denied', async () => {
   await assert.rejects(missing.drive(connectWith(missing, { nodes: ['a:1'] })), { code: 'denied' });
 });
 
-it('without the right to ask for slots, calls go to the named node, and it is asked once', async () => {
+it('without permission for CLUSTER SLOTS, the client tries it once and then uses the seed node', async () => {
   const machine = ring({ CLUSTER: NOPERM });
   const store = await machine.drive(connectWith(machine, { nodes: ['seed:1'], password: 'p' }));
   machine.nowMs += 60_000;
@@ -65,7 +65,7 @@ it('without the right to ask for slots, calls go to the named node, and it is as
   assert.equal(machine.seen.at(-1), 'seed:1 DEL k');
 });
 
-it('without the right to set a level, nothing runs at another level than was asked for', async () => {
+it('without permission for TORC.LEVEL, a delete at a non-default level is denied and not sent', async () => {
   const machine = ring({ 'TORC.LEVEL': NOPERM });
   const store = await machine.drive(connectWith(machine, { nodes: ['a:1'], password: 'p' }));
   await assert.rejects(machine.drive(store.delete('k', { level: 'all' })), { code: 'denied' });

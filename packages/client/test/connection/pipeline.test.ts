@@ -20,13 +20,13 @@ function open(script: Script, limits = DEFAULT_PIPELINE_LIMITS): { machine: Fake
   return { machine, pipeline: new Pipeline(machine, 'a:1', limits, () => {}) };
 }
 
-it('replies find their askers in order', async () => {
+it('replies are matched to pipelined requests in order', async () => {
   const { machine, pipeline } = open(([, n]) => `:${n}\r\n`);
   const asked = [1, 2, 3].map((n) => pipeline.ask(commandBytes(['N', String(n)]), asker()));
   assert.deepEqual(await machine.drive(Promise.all(asked)), [1, 2, 3]);
 });
 
-it('too many, or too many bytes, are refused at once, and there is room again when replies have come', async () => {
+it('a request over the count or byte limit is rejected at once, until replies free capacity', async () => {
   const { machine, pipeline } = open(([, n]) => `:${n}\r\n`, { requests: 2, bytes: 60 });
   const one = pipeline.ask(commandBytes(['N', '1']), asker());
   const large = pipeline.ask(commandBytes(['N', 'x'.repeat(60)]), asker());
@@ -37,7 +37,7 @@ it('too many, or too many bytes, are refused at once, and there is room again wh
   assert.equal(await machine.drive(pipeline.ask(commandBytes(['N', '4']), asker())), 4);
 });
 
-it('what was given up before it left never leaves', async () => {
+it('a request that is cancelled before it is sent is never sent', async () => {
   const { machine, pipeline } = open(([, n]) => `:${n}\r\n`);
   const gone = asker(true);
   const given = pipeline.ask(commandBytes(['N', '1']), gone);
@@ -48,7 +48,7 @@ it('what was given up before it left never leaves', async () => {
   assert.deepEqual(machine.seen, ['a:1 N 2']);
 });
 
-it('the end tells each whether its bytes had left', async () => {
+it("when the connection closes, each request's error says whether it had been sent", async () => {
   const { machine, pipeline } = open(() => 'SILENCE');
   const sent = asker();
   const first = pipeline.ask(commandBytes(['N', '1']), sent);
@@ -61,7 +61,7 @@ it('the end tells each whether its bytes had left', async () => {
   await assert.rejects(pipeline.ask(commandBytes(['N', '3']), asker()), ConnectionLost);
 });
 
-it('a reply that nobody asked for, or that is none, ends it', async () => {
+it('an unsolicited or malformed reply closes the connection', async () => {
   for (const reply of [':1\r\n:2\r\n', '?\r\n']) {
     const { machine, pipeline } = open(() => reply);
     await machine.drive(pipeline.ask(commandBytes(['N']), asker()).catch(() => undefined));

@@ -43,14 +43,14 @@ async function failureOf(machine: FakeMachine, work: Promise<unknown>): Promise<
   return error;
 }
 
-it('a ring that does not know MET is asked without it from then on', async () => {
+it('after a server rejects the MET option, the client stops sending it', async () => {
   const { machine, store } = await begin((args) => (args.includes('MET') ? '-ERR syntax error\r\n' : ABSENT));
   for (let n = 0; n < 2; n += 1) assert.equal((await machine.drive(store.read('foo'))).met, undefined);
   assert.deepEqual(commands(machine), ['b:2 TORC.GET foo MET', 'b:2 TORC.GET foo', 'b:2 TORC.GET foo']);
 });
 
-describe('where it goes', () => {
-  it('reads at one go to all replicas that lead something, but stay with a write for a second', async (t) => {
+describe('request routing', () => {
+  it('reads at level one are spread over live replicas, but go to the leader for 1 s after a write', async (t) => {
     const { machine, store } = await begin(([name]) => (name === 'TORC.PUT' ? APPLIED : ABSENT));
     let draws = 0;
     t.mock.method(machine, 'fraction', () => (draws++ % 6) / 6);
@@ -66,7 +66,7 @@ describe('where it goes', () => {
     assert.equal(await asked('one'), 'a,b');
   });
 
-  it('nothing leaves for a bucket that a node does not have', async () => {
+  it('connect fails with `invalid`, and sends no other command, if the node rejects SELECT', async () => {
     const script: Script = ([name]) => (name === 'SELECT' ? '-ERR DB index is out of range\r\n' : APPLIED);
     const machine = new FakeMachine(script);
     const refused = await failureOf(machine, connectWith(machine, { nodes: [A], bucket: 500 }));
@@ -75,7 +75,7 @@ describe('where it goes', () => {
     assert.deepEqual(machine.seen, ['a:1 SELECT 500']);
   });
 
-  it('nor when another node of the ring lacks it, and the write is not called unknown', async () => {
+  it('a write is retried on another node if its leader rejects SELECT', async () => {
     const { machine, store } = await begin(
       ([name], address) => (name !== 'SELECT' ? APPLIED : address === A ? '+OK\r\n' : '-ERR out of range\r\n'),
       { bucket: 4 },
@@ -84,7 +84,7 @@ describe('where it goes', () => {
     assert.ok(commands(machine).every((line) => line.startsWith(A) || line.includes('SELECT')));
   });
 
-  it('when it is closed nobody connects again, and who waits is told', async () => {
+  it('closing the store fails pending calls with `closed`, and opens no new connection', async () => {
     const { machine, store } = await begin(([name]) => (name === 'TORC.PUT' ? APPLIED : 'SILENCE'));
     await machine.drive(store.put('foo', 'v'));
     const { dials } = machine;
@@ -94,7 +94,7 @@ describe('where it goes', () => {
     assert.equal(machine.dials, dials);
   });
 
-  it('what is done with the arrays of a batch after the call changes nothing', async () => {
+  it("modifying a batch's value arrays after the call does not change the values sent", async () => {
     const { machine, store } = await begin(() => APPLIED, { ids: false });
     const [first, second] = [Buffer.from('1'), Buffer.from('2')];
     const done = store.batch([
@@ -106,7 +106,7 @@ describe('where it goes', () => {
     assert.deepEqual(commands(machine), ['b:2 TORC.PUT foo 1 MET', 'b:2 TORC.PUT foo 2 MET']);
   });
 
-  it('each key goes to its first replica, several in one write', async () => {
+  it('each key is sent to its leader, over one connection per node', async () => {
     const { machine, store } = await begin(() => ABSENT);
     await machine.drive(Promise.all([store.get('foo'), store.get('bar'), store.get('{foo}x')]));
     assert.deepEqual(commands(machine), ['b:2 TORC.GET foo MET', 'b:2 TORC.GET {foo}x MET', 'a:1 TORC.GET bar MET']);
@@ -114,7 +114,7 @@ describe('where it goes', () => {
     assert.equal(machine.dials, 2);
   });
 
-  it('a replica that refuses connections is passed over, and asked last from then on', async () => {
+  it('a replica that refuses connections is skipped, and the next call also uses another one', async () => {
     const { machine, store } = await begin(() => ABSENT);
     machine.down.add(B);
     assert.equal(await machine.drive(store.get('foo')), undefined);
@@ -122,7 +122,7 @@ describe('where it goes', () => {
     assert.deepEqual(commands(machine), ['c:3 TORC.GET foo MET', 'c:3 TORC.GET foo MET']);
   });
 
-  it('levels go with the call, and for deletes with the connection, once', async () => {
+  it('a put carries its level, and deletes set it on the connection only when it changes', async () => {
     const { machine, store } = await begin(
       ([name]) => (name === 'DEL' ? ':1\r\n' : name === 'TORC.LEVEL' ? '*0\r\n' : APPLIED),
       {
@@ -143,7 +143,7 @@ describe('where it goes', () => {
     ]);
   });
 
-  it('a bucket is selected before anything else', async () => {
+  it('SELECT is sent before any other command on a new connection', async () => {
     const { machine, store } = await begin(([name]) => (name === 'SELECT' ? '+OK\r\n' : ABSENT), { bucket: 4 });
     await machine.drive(store.get('foo'));
     assert.deepEqual(commands(machine), ['b:2 SELECT 4', 'b:2 TORC.GET foo MET']);
@@ -186,14 +186,14 @@ describe('where it goes', () => {
   });
 });
 
-describe('what is tried again', () => {
-  it('a read whose connection broke', async () => {
+describe('retries', () => {
+  it('a read whose connection broke is retried on the next replica', async () => {
     const { machine, store } = await begin((_, address) => (address === B ? 'BREAK' : ABSENT));
     assert.equal(await machine.drive(store.get('foo')), undefined);
     assert.deepEqual(commands(machine), ['b:2 TORC.GET foo MET', 'c:3 TORC.GET foo MET']);
   });
 
-  it('a blind write that may have arrived is unknown, with its id, and is not sent again', async () => {
+  it('a blind write whose connection broke is not retried, and fails with UnknownOutcome and its id', async () => {
     const { machine, store } = await begin(() => 'BREAK');
     const error = await failureOf(machine, store.put('foo', 'v'));
     assert.ok(error instanceof UnknownOutcome);
@@ -201,7 +201,7 @@ describe('what is tried again', () => {
     assert.deepEqual(commands(machine), [`b:2 TORC.PUT foo v ID ${error.id} MET`]);
   });
 
-  it('a write with a context is sent again under its id', async () => {
+  it('a write with a context is retried with the same operation id', async () => {
     const { machine, store } = await begin((_, address) => (address === B ? 'BREAK' : APPLIED));
     const applied = await machine.drive(store.put('foo', 'v', { context: Context.EMPTY, id: 'mine' }));
     assert.deepEqual(applied, { dot: 'n1:77', homes: ['n1', 'n2'] });
@@ -211,32 +211,32 @@ describe('what is tried again', () => {
     ]);
   });
 
-  it('once an attempt was lost, a refusal of the next one does not say that nothing was written', async () => {
+  it('a write whose first attempt was lost fails with UnknownOutcome even if the retry is rejected', async () => {
     const { machine, store } = await begin((_, address) => (address === B ? 'BREAK' : '-DISKFULL no room\r\n'));
     const error = await failureOf(machine, store.put('foo', 'v', { context: Context.EMPTY }));
     assert.ok(error instanceof UnknownOutcome, error.message);
   });
 
-  it('a write that a node refused to begin, at the next one', async () => {
+  it('a write rejected with UNAVAILABLE is retried on the next replica', async () => {
     const { machine, store } = await begin((_, address) => (address === B ? '-UNAVAILABLE too few\r\n' : APPLIED));
     assert.equal((await machine.drive(store.put('foo', 'v'))).dot, 'n1:77');
   });
 
-  it('a write whose bytes never left', async () => {
+  it('a write that was never sent is retried on the next replica', async () => {
     const { machine, store } = await begin(() => APPLIED);
     machine.down.add(B);
     assert.equal((await machine.drive(store.put('foo', 'v'))).dot, 'n1:77');
     assert.equal(commands(machine).length, 1);
   });
 
-  it('nothing, when the budget is spent: a ring that is down is not stormed', async () => {
+  it('retries stop when the retry budget is exhausted', async () => {
     const { machine, store } = await begin(() => '-UNAVAILABLE too few\r\n');
     for (let n = 0; n < 100; n += 1) assert.equal((await failureOf(machine, store.get('foo'))).code, 'unavailable');
     // 100 first attempts, plus one retry for each of the 100 tokens in the retry budget.
     assert.equal(commands(machine).length, 200);
   });
 
-  it('an unknown of the ring is told, with the id that it names', async () => {
+  it('an UNKNOWN reply is reported as UnknownOutcome with the id from the reply', async () => {
     const { machine, store } = await begin(() => '-UNKNOWN id=0xff01 too few replicas\r\n');
     const error = await failureOf(machine, store.put('foo', 'v'));
     assert.ok(error instanceof UnknownOutcome);
@@ -244,8 +244,8 @@ describe('what is tried again', () => {
   });
 });
 
-describe('the end of a call', () => {
-  it('a read that is not answered is timed-out, and the next one has a fresh connection', async () => {
+describe('timeouts, aborts and error replies', () => {
+  it('an unanswered read fails with `timed-out`, and the next read succeeds', async () => {
     let isSilent = true;
     const { machine, store } = await begin(() => (isSilent ? 'SILENCE' : ABSENT), { timeoutMs: 300 });
     assert.equal((await failureOf(machine, store.get('foo'))).code, 'timed-out');
@@ -254,7 +254,7 @@ describe('the end of a call', () => {
     assert.equal(await machine.drive(store.get('foo')), undefined);
   });
 
-  it('a write that is not answered is unknown; one that was aborted before is not', async () => {
+  it('a write that times out or is aborted fails with `unknown` if it was sent, otherwise with `aborted`', async () => {
     const { machine, store } = await begin(() => 'SILENCE');
     assert.equal((await failureOf(machine, store.put('foo', 'v', { timeoutMs: 200 }))).code, 'unknown');
     const ended = new AbortController();
@@ -268,13 +268,13 @@ describe('the end of a call', () => {
     assert.equal((await failureOf(machine, sent)).code, 'unknown');
   });
 
-  it('what is no answer is a protocol error', async () => {
+  it('a reply of the wrong type fails a read with `protocol` and a write with `unknown`', async () => {
     const { machine, store } = await begin(() => ':5\r\n');
     assert.equal((await failureOf(machine, store.get('foo'))).code, 'protocol');
     assert.equal((await failureOf(machine, store.put('foo', 'v'))).code, 'unknown');
   });
 
-  it('resolve says so where the ring does not offer it, and what it says where it does', async () => {
+  it('resolve returns the outcome, or fails with `unsupported` if the node lacks TORC.RESOLVE', async () => {
     const { machine, store } = await begin(([, key]) =>
       key === 'foo' ? "-ERR unknown command 'torc.resolve'\r\n" : '$7\r\napplied\r\n',
     );
@@ -283,7 +283,7 @@ describe('the end of a call', () => {
     assert.equal(commands(machine)[1], 'a:1 TORC.RESOLVE bar 0xff01');
   });
 
-  it('every error line has its code', async () => {
+  it('each kind of error reply maps to its TorcError code', async () => {
     let line = '';
     const { machine, store } = await begin(() => `-${line}\r\n`);
     const wanted = {
@@ -305,8 +305,8 @@ describe('the end of a call', () => {
   });
 });
 
-describe('when members change', () => {
-  it('MOVED is followed, to a node that no table has named, and not for ever', async () => {
+describe('topology changes', () => {
+  it('MOVED is followed to a node outside the slot table, up to 16 redirects', async () => {
     const { machine, store } = await begin(([, key], address) =>
       address === 'd:4' && key === 'foo' ? APPLIED : '-MOVED 12182 d:4\r\n',
     );
@@ -321,7 +321,7 @@ describe('when members change', () => {
     assert.equal(commands(machine).length, 17);
   });
 
-  it('a write to a node that has left the table is still waited for', async () => {
+  it('a pending write is not cancelled when its node leaves the slot table', async () => {
     let table = TABLE;
     const machine = new FakeMachine(([name], address) =>
       name === 'CLUSTER' ? table : address === B ? 'SILENCE' : ABSENT,

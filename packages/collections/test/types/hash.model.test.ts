@@ -36,7 +36,7 @@ for (const [name, sizes, fieldCount] of [
   ['tiny pages', TINY_TREE_SIZES, 40],
   ['default pages', DEFAULT_TREE_SIZES, 6],
 ] as const) {
-  test(`a hash shows exactly its live fields, and its record expires with the last one: ${name}`, () => {
+  test(`a hash returns only unexpired fields, and its record expires with the last field: ${name}`, () => {
     const random = new SimRandom(1);
     const store = new MemoryStore(sizes, HASH_SHAPE);
     const fields = Array.from({ length: fieldCount }, (_, n) => `${'f'.repeat(n % 5 === 0 ? 1100 : 1)}${n}`);
@@ -67,7 +67,7 @@ for (const [name, sizes, fieldCount] of [
   });
 }
 
-test('counting the live fields costs one descent, and expired ones are deleted in bounded steps', () => {
+test('counting live fields takes one tree descent, and expired fields are deleted in bounded steps', () => {
   const store = new MemoryStore(DEFAULT_TREE_SIZES, HASH_SHAPE);
   store.run((collection) => {
     const hash = new Hash(collection, 0);
@@ -85,7 +85,7 @@ test('counting the live fields costs one descent, and expired ones are deleted i
   store.check();
 });
 
-test('a scan misses no lasting field while pages split and merge, and needs no state but its cursor', () => {
+test('a scan returns every field that is present throughout, while pages split and merge', () => {
   const store = new MemoryStore(TINY_TREE_SIZES, HASH_SHAPE);
   const change = (prefix: string, count: number, isAdded: boolean): void =>
     store.run((collection) => {

@@ -22,7 +22,7 @@ function dump(tree: Tree): string[] {
   });
 }
 
-test('a stream has the documented bytes', () => {
+test('a stream is encoded as the format documentation describes', () => {
   const stream = new Stream(new MemoryStore(DEFAULT_TREE_SIZES, STREAM_SHAPE).open());
   const id = new StreamId(1, 2);
   const strings = { bytes: Buffer.from('abc'), starts: [0, 1], ends: [1, 3], count: 2 };
@@ -45,7 +45,7 @@ test('a stream has the documented bytes', () => {
   ]);
 });
 
-test('a truncated entry is damage', () => {
+test('reading a truncated stream entry raises a damage error', () => {
   const reader = new EntryReader(Span.of(Uint8Array.of(2, 1, 0x61, 2, 0x62)));
   reader.next();
   assert.throws(() => reader.next(), /truncated/);

@@ -11,7 +11,7 @@ const keys = fc.oneof(
 );
 const writes = fc.array(fc.tuple(keys, fc.constantFrom<Value>(undefined, false, 7)), { maxLength: 150, size: 'max' });
 
-it('a table has the entries of a map, visits each once, and has a border as its length', () => {
+it('a table matches a reference Map in lookups and traversal, and its length is a valid Lua border', () => {
   const property = fc.property(writes, (steps) => {
     const table = new LuaTable();
     const model = new Map<Value, Value>();

@@ -29,7 +29,7 @@ test('LZF repeats overlapping bytes, and rejects a block that leaves its bounds'
   }
 });
 
-test('an item of 16,383 bytes is written with a padded size, and read with or without', () => {
+test('a listpack item of 16,383 bytes is written with a padded length, and read with or without padding', () => {
   const string = new Uint8Array(16_378).fill(1);
   const writer = new ListpackWriter();
   writer.string(string);
@@ -40,7 +40,7 @@ test('an item of 16,383 bytes is written with a padded size, and read with or wi
   for (const listpack of [padded, minimal]) assert.deepEqual([...listpackItems(listpack)], [string]);
 });
 
-test('a listpack returns its items, also more than its header can count', () => {
+test('a listpack round-trips its items, even more than its 16-bit header count can hold', () => {
   const integers = [0, 127, 128, -1, 32_767, 32_768, -32_769, 2 ** 31 - 1, 2n ** 31n, -(2n ** 63n), 2n ** 63n - 1n];
   const strings = [0, 63, 64, 4095, 4096, 16_378].map((length) => new Uint8Array(length).fill(length));
   const writer = new ListpackWriter();

@@ -48,7 +48,7 @@ const SAMPLE = fileOf(`
   ${streamHex()}
   fe 03  00 'other' 'db'`);
 
-test('reads the encodings, also those that only old servers write', () => {
+test('reads each value encoding, including those that only old Redis versions write', () => {
   const { stream, ...others } = valuesIn(SAMPLE);
   assert.deepEqual(others, {
     seconds: '-1000',
@@ -73,11 +73,11 @@ test('an expiry applies only to the next key', () => {
   assert.deepEqual([contents.get('seconds')?.expiresAtMs, contents.get('lzf')?.expiresAtMs], [1000, undefined]);
 });
 
-test('the events do not depend on where the chunks end', () => {
+test('the reader emits the same events however the input is split into chunks', () => {
   for (const chunkBytes of [1, 2, 3, 7, 50]) assert.deepEqual(eventsOf(SAMPLE, chunkBytes), eventsOf(SAMPLE));
 });
 
-test('a file that is cut anywhere, or has any bit flipped, is rejected', () => {
+test('a file that is truncated anywhere, or has any bit flipped, is rejected', () => {
   for (let at = 1; at < SAMPLE.length; at += 1) {
     assert.throws(() => eventsOf(SAMPLE.subarray(0, at)), /truncated/);
     const flipped = Buffer.from(SAMPLE);
@@ -93,7 +93,7 @@ test('a checksum of zeros is not verified, and bytes after the file are not cons
   assert.deepEqual([reader.isDone, reader.offset], [true, SAMPLE.length]);
 });
 
-test('the header decides what the type 22 and the opcode 243 mean', () => {
+test('type 22 and opcode 243 are interpreted by whether the header says Redis or Valkey', () => {
   const hash = `16 'h' 02 'a' '1' ffffffffffffffff 'b' '2' ${TIME}`;
   const fields = new Map(Object.entries({ a: ['1', undefined], b: ['2', 1000] }));
   assert.deepEqual(valuesIn(fileOf(hash, 'VALKEY080')), { h: fields });
@@ -103,19 +103,19 @@ test('the header decides what the type 22 and the opcode 243 mean', () => {
   assert.throws(() => eventsOf(fileOf(metadata, 'VALKEY080')), /while it was importing slots/);
 });
 
-test('the first six bytes tell an RDB file from others', () => {
+test('an RDB file is recognized by its first six bytes', () => {
   const starts = ['REDIS0', 'VALKEY', 'REDIS ', '{"key"'].map((start) => startsAsRdb(Buffer.from(start)));
   assert.deepEqual(starts, [true, true, false, false]);
 });
 
-test('other files and newer versions are rejected by name', () => {
+test('a non-RDB file or a newer RDB version is rejected with a message that says which', () => {
   assert.throws(() => eventsOf(Buffer.from('{"key": "a"}')), /not an RDB file/);
   assert.throws(() => eventsOf(fileOf('', 'REDIS0015')), /has version 15; this release reads up to 14/);
   assert.throws(() => eventsOf(fileOf('', 'VALKEY081')), /has version 81/);
   assert.throws(() => eventsOf(fileOf('', 'REDIS0080')), /has version 80/);
 });
 
-test('the data of modules is named and skipped', () => {
+test('module data is skipped and reported with its type name', () => {
   const id = '81 45e25238df912c03';
   const data = `01 05  02 4100  03 00000000  04 0000000000000000  05 'text'  00`;
   const events = eventsOf(fileOf(`f7 ${id} 02 02 ${data}   07 'doc' ${id} ${data}   00 'next' 'v'`), 1);
@@ -126,7 +126,7 @@ test('the data of modules is named and skipped', () => {
   assert.deepEqual([...contentsIn(events).keys()], ['next']);
 });
 
-test('a key with an oversized string is named and skipped', () => {
+test('a key with an oversized string is skipped and reported', () => {
   const long = `'${'x'.repeat(17)}'`;
   const file = fileOf(
     `00 'a' ${long}  01 'b' 03 'x' ${long} 'y'  00 'c' c3 05 14 0061e00a00  10 'd' ${long}  00 'e' 'v'`,
@@ -185,7 +185,7 @@ test('a declared length allocates nothing, and an LZF block no more than it can 
   );
 });
 
-test('random damage causes no other error, and no allocation beyond the limit', () => {
+test('random corruption causes only a CodecError, and no allocation beyond the limit', () => {
   const rejected = fuzz(SAMPLE, 1, 1500);
   assert.ok(rejected > 500 && rejected < 1500, `${rejected} files were rejected`);
 });

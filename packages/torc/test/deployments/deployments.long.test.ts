@@ -66,7 +66,7 @@ function textOf(path: string): string {
   return readFileSync(join(root, 'packaging', path), 'utf8');
 }
 
-describe('the image runs a ring with TLS and users', {
+describe('the container image', {
   skip: noHosts || (machine === undefined && 'there is no Node on the PATH'),
 }, () => {
   let folder = '';
@@ -100,14 +100,14 @@ describe('the image runs a ring with TLS and users', {
     assert.deepEqual(await Promise.all(nodes.map((node) => node.stop())), [0, 0, 0]);
   }
 
-  test('and makes certificates for one', async () => {
+  test('creates TLS certificates that OpenSSL verifies', async () => {
     await using network = await Network.of(['client']);
     const line =
       'cd $(mktemp -d) && torc cert init && torc cert node n1 && openssl verify -x509_strict -CAfile certs/ca.crt certs/n1.crt';
     assert.equal(await image?.exec(network.host('client'), ['sh', '-c', line]), 0);
   });
 
-  test('as the compose file says', async () => {
+  test('runs a ring with TLS and users, with the settings of the Compose file', async () => {
     const { services, secrets: files } = parse(textOf('docker/compose.yaml'), { merge: true }) as Compose;
     await run({
       names: Object.keys(services),
@@ -128,7 +128,7 @@ describe('the image runs a ring with TLS and users', {
     });
   });
 
-  test('as the manifests for Kubernetes say', async () => {
+  test('runs a ring with TLS and users, with the settings of the Kubernetes manifests', async () => {
     const manifests = parseAllDocuments(textOf('kubernetes/torc.yaml')).map((one) => one.toJS() as StatefulSet);
     const { metadata, spec } = manifests.find(({ kind }) => kind === 'StatefulSet') as StatefulSet;
     const { stringData } = parse(textOf('kubernetes/secret.yaml')) as { readonly stringData: object };
@@ -160,7 +160,7 @@ describe('the image runs a ring with TLS and users', {
     });
   });
 
-  test('with the settings of the unit for systemd and its ring.conf', async () => {
+  test('runs a ring with TLS and users, with the settings of the systemd unit and ring.conf', async () => {
     const lines = [...(textOf('systemd/torc.service') + textOf('systemd/ring.conf')).matchAll(/^Environment=(.*)$/gm)];
     await run({
       names: ['db1', 'db2', 'db3'],

@@ -22,13 +22,13 @@ const text = readFileSync(join(root, 'packaging/kubernetes/torc.yaml'), 'utf8');
 const resources = parseAllDocuments(text).map((one) => one.toJS() as Resource);
 const resource = (kind: string): Resource => resources.find((one) => one.kind === kind) ?? assert.fail(`no ${kind}`);
 
-test('applying it does not set the count, and a lower count deletes no volume', () => {
+test('the StatefulSet sets no replica count, and retains volumes when scaled down or deleted', () => {
   const { spec } = resource('StatefulSet');
   assert.equal(spec?.replicas, undefined);
   assert.deepEqual(spec?.persistentVolumeClaimRetentionPolicy, { whenScaled: 'Retain', whenDeleted: 'Retain' });
 });
 
-test('the account may delete the claims of the pods that the policy can add, and no others', () => {
+test('the service account may delete only the volume claims of pods that the autoscaler can add', () => {
   const policy = resource('ConfigMap').data?.['policy.toml'] ?? '';
   const [min = 0, max = 0] = [/^min-nodes = (\d+)/m, /^max-nodes = (\d+)/m].map((one) => Number(one.exec(policy)?.[1]));
   const deletable = resource('Role').rules?.filter(({ verbs }) => verbs.includes('delete'));

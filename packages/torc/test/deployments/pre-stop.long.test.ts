@@ -25,7 +25,7 @@ async function runHook(port: number): Promise<void> {
   await promisify(execFile)(process.execPath, localArgs, { timeout: 120_000 });
 }
 
-test('the hook waits through failed requests until the node says that it can stop', async (context) => {
+test('the preStop hook retries failed requests until the node reports that it can stop', async (context) => {
   const answers: ((response: ServerResponse) => void)[] = [
     (response) => response.destroy(),
     (response) => response.writeHead(500).end('internal error\n'),
@@ -41,7 +41,7 @@ test('the hook waits through failed requests until the node says that it can sto
   assert.equal(requests, answers.length);
 });
 
-test('the hook ends if the node is not running', async () => {
+test('the preStop hook exits if the node is not running', async () => {
   const [port = 0] = await freePorts(1);
   await assert.doesNotReject(runHook(port));
 });

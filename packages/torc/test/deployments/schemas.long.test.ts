@@ -37,11 +37,11 @@ function check(command: readonly string[], path: string, name: string): string {
   return stdout;
 }
 
-test('the compose file', { skip }, () => {
+test('the Compose file is valid against the Compose schema', { skip }, () => {
   check(['check-jsonschema', '--builtin-schema', 'vendor.compose-spec'], 'docker/compose.yaml', 'stop_grace_period');
 });
 
-test('the manifests for Kubernetes', { skip }, () => {
+test('the Kubernetes manifests are valid against the Kubernetes schemas', { skip }, () => {
   const validate = ['kubernetes-validate', '--strict'];
   check(validate, 'kubernetes/backup.yaml', 'concurrencyPolicy');
   const said =

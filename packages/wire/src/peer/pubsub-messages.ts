@@ -11,7 +11,7 @@ export type TopicKind = (typeof TOPIC_KINDS)[number];
 /** Carries published messages, or changes of the sender's subscriber counts. */
 export interface Publish extends Sent {
   readonly kind: 'publish';
-  /** The random id of the sender's current start: u32. */
+  /** Chosen at random each time the sender starts: u32. */
   readonly life: number;
   /** Increases with each message within one start, so that the receiver can ignore a delayed one: u53. */
   readonly sequence: number;

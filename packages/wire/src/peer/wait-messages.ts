@@ -16,7 +16,7 @@ export interface WaitRequest {
 /** Registers or renews waits at the leader of their keys, and then ends others. */
 export interface Wait extends Sent {
   readonly kind: 'wait';
-  /** The random id of the sender's current start: u32. */
+  /** Chosen at random each time the sender starts: u32. */
   readonly life: number;
   readonly waits: readonly WaitRequest[];
   readonly ended: readonly number[];

@@ -20,7 +20,7 @@ const HELLO_SAID: Hello = {
 };
 const MESSAGE_SAID: PeerMessage = { kind: 'want-topology', stamp: 0x75cd78800000, epoch: 5 };
 
-test('the documented frames are what the code writes', () => {
+test('the encoder produces the example frames in peer-wire.md', () => {
   const wanted = new Map([
     ['hello', frameOf(HELLO, 0, encodeHello(HELLO_SAID))],
     ['message', frameOf(MESSAGE, 1, encodeMessage(MESSAGE_SAID))],
@@ -30,7 +30,7 @@ test('the documented frames are what the code writes', () => {
   assert.deepEqual(documentedBytes(PAGE), wanted);
 });
 
-test('and what it reads', () => {
+test('the reader decodes the example frames in peer-wire.md', () => {
   const reader = new FrameReader();
   const read: unknown[] = [];
   for (const bytes of documentedBytes(PAGE).values()) {

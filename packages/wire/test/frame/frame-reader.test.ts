@@ -48,13 +48,13 @@ const SAID: readonly Read[] = [
 ];
 const STREAM = joined(SAID.map(({ kind, payload }, number) => frameOf(kind as FrameKind, number, payload)));
 
-test('frames come out as they went in, in one piece or byte by byte', () => {
+test('frames are decoded unchanged, whether fed in one chunk or byte by byte', () => {
   assert.deepEqual(read(new FrameReader(), [STREAM]), SAID);
   const single = Array.from(STREAM, (byte) => Uint8Array.of(byte));
   assert.deepEqual(read(new FrameReader(), single), SAID);
 });
 
-test('wherever a stream is split, the same frames come out', () => {
+test('the same frames are decoded wherever the stream is split', () => {
   const random = new SimRandom('splits');
   for (let run = 0; run < 500; run += 1) {
     const chunks: Uint8Array[] = [];
@@ -67,7 +67,7 @@ test('wherever a stream is split, the same frames come out', () => {
   }
 });
 
-test('the memory for an unfinished frame follows what arrived', () => {
+test('the buffer for an incomplete frame is at most twice the bytes received, and is released afterwards', () => {
   const reader = new FrameReader();
   assert.equal(read(reader, [frameOf(HELLO, 0, noise(50))]).length, 1);
   const frame = frameOf(MESSAGE, 1, noise(MAX_BYTES));
@@ -80,14 +80,14 @@ test('the memory for an unfinished frame follows what arrived', () => {
   assert.equal(reader.heldBytes, 0, 'room that is let go of');
 });
 
-test('a claimed length holds nothing until its bytes come', () => {
+test('a declared frame length allocates no memory until the payload arrives', () => {
   const reader = new FrameReader();
   read(reader, [frameOf(HELLO, 0, noise(50))]);
   read(reader, [frameOf(MESSAGE, 1, noise(MAX_BYTES)).slice(0, HEADER_BYTES + 1)]);
   assert.ok(reader.heldBytes <= 1024, `${reader.heldBytes} held`);
 });
 
-test('what may not come breaks the stream', () => {
+test('an unexpected, oversized, missing or duplicate frame fails the stream permanently', () => {
   const hello = frameOf(HELLO, 0, noise(20));
   const cases: readonly (readonly [string, readonly Uint8Array[]])[] = [
     ['a message first', [frameOf(MESSAGE, 0, noise(5))]],
@@ -114,14 +114,14 @@ test('what may not come breaks the stream', () => {
   }
 });
 
-test('no message comes before it is allowed', () => {
+test('a message frame before allowMessages fails the stream', () => {
   const reader = new FrameReader();
   reader.feed(joined([frameOf(HELLO, 0, noise(20)), frameOf(MESSAGE, 1, noise(3))]));
   assert.equal(reader.next(), FRAME);
   assert.equal(reader.next(), BROKEN);
 });
 
-test('every flipped bit of a short frame is noticed, before anything of it is given out', () => {
+test('any flipped bit in a short frame fails the stream, and the frame is not delivered', () => {
   const frame = frameOf(MESSAGE, 1, noise(30, 9));
   for (let bit = 0; bit < frame.length * 8; bit += 1) {
     const reader = new FrameReader();
@@ -133,7 +133,7 @@ test('every flipped bit of a short frame is noticed, before anything of it is gi
   }
 });
 
-test('a damaged length is noticed with the header', () => {
+test('a corrupt length is detected from the header alone', () => {
   const reader = new FrameReader();
   read(reader, [frameOf(HELLO, 0, noise(20))]);
   const frame = frameOf(MESSAGE, 1, noise(30));
@@ -142,7 +142,7 @@ test('a damaged length is noticed with the header', () => {
   assert.equal(reader.next(), BROKEN);
 });
 
-test('a frame is written where it is wanted, and says where it ends', () => {
+test('writeFrame writes at the given offset and returns the end offset', () => {
   const into = new Uint8Array(100);
   const end = writeFrame(into, 7, MESSAGE, 1, noise(50), 10, 20);
   assert.equal(end, 7 + HEADER_BYTES + 10);

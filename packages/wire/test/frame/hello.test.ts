@@ -29,7 +29,7 @@ const PLAIN: Hello = {
   identity: { clusterId: 'c', node: 'n', boot: 1, formatNumber: 1, features: ['x'] },
 };
 
-test('a handshake is read as it was written', () => {
+test('a handshake round-trips through its encoding', () => {
   fc.assert(
     fc.property(HELLOS, (hello) => {
       const bytes = encodeHello(hello);
@@ -39,7 +39,7 @@ test('a handshake is read as it was written', () => {
   );
 });
 
-test('a handshake that is cut, lengthened or of another version is none', () => {
+test('a handshake that is truncated, has trailing bytes or has another version is rejected', () => {
   const bytes = encodeHello(PLAIN);
   for (let end = 0; end < bytes.length; end += 1) {
     assert.throws(() => decodeHello(bytes, 0, end), CodecError, `${end} bytes`);
@@ -54,7 +54,7 @@ test('a handshake that is cut, lengthened or of another version is none', () => 
   assert.equal(versionOfHello(other, 0, other.length), undefined);
 });
 
-test('names are plain, and not too long', () => {
+test('a handshake name that is empty, too long or not printable ASCII is rejected', () => {
   const said = (change: Partial<Hello['identity']>): Hello => ({
     ...PLAIN,
     identity: { ...PLAIN.identity, ...change },
@@ -72,7 +72,7 @@ test('names are plain, and not too long', () => {
   }
 });
 
-test('a farewell is one byte; what is unknown is no reason', () => {
+test('every BYE reason round-trips as one byte, and an unknown reason decodes to undefined', () => {
   for (const reason of [
     'closed',
     'refused',

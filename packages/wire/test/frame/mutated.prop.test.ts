@@ -83,7 +83,7 @@ function chunked(frames: readonly Uint8Array[], random: SimRandom): Uint8Array[]
   return random.chance(0.5) ? [stream] : [stream.subarray(0, middle), stream.subarray(middle)];
 }
 
-test(`${RUNS} mutated streams: a beginning of what was sent, or nothing`, () => {
+test(`the reader delivers only a prefix of the original frames from ${RUNS} mutated streams`, () => {
   const random = new SimRandom('frames');
   const counts = { whole: 0, broken: 0, unfinished: 0, badHello: 0 };
   for (let run = 0; run < RUNS; run += 1) {
@@ -125,6 +125,6 @@ function isHello(bytes: Uint8Array, start: number, end: number): boolean {
   }
 }
 
-test('a frame of the stream claims as many bytes as it has', () => {
+test('the header of each unmutated frame declares its payload length', () => {
   for (const frame of FRAMES) assert.equal(payloadLength(frame, 0), frame.length - HEADER_BYTES);
 });

@@ -9,7 +9,7 @@ import { byteFieldsOf } from './byte-fields.ts';
 import { encodeMessage } from './encode.ts';
 
 for (const [kind, messages] of Object.entries(MESSAGES)) {
-  test(`${kind}: a message comes back as it was, and its bytes come back as they were`, () => {
+  test(`message "${kind}" round-trips, and re-encodes to the same bytes`, () => {
     fc.assert(
       fc.property(messages, (message) => {
         const bytes = encodeMessage(message);
@@ -24,7 +24,7 @@ for (const [kind, messages] of Object.entries(MESSAGES)) {
   });
 }
 
-test('a message is written into its place and nowhere else, and read from there without a copy', () => {
+test('a message is encoded only within its range of the buffer, and decoded without copying', () => {
   fc.assert(
     fc.property(anyMessage, fc.nat(9), fc.nat(9), (message, before, after) => {
       const length = messageBytes(message);
@@ -44,7 +44,7 @@ test('a message is written into its place and nowhere else, and read from there 
   );
 });
 
-test('two messages that differ have bytes that differ', () => {
+test('different messages have different encodings', () => {
   fc.assert(
     fc.property(anyMessage, anyMessage, (one, other) => {
       assert.equal(sameBytes(encodeMessage(one), encodeMessage(other)), isSame(one, other));
@@ -53,7 +53,7 @@ test('two messages that differ have bytes that differ', () => {
   );
 });
 
-test('a text is cut at 512, and what is not printable ASCII is sent as a question mark', () => {
+test('a text field is truncated to 512 bytes, and non-printable characters become question marks', () => {
   const sent = (text: string): string => {
     const message: PeerMessage = { kind: 'refused', stamp: 1, id: 2, code: 'damaged', text };
     const bytes = encodeMessage(message);

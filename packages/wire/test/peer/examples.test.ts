@@ -9,12 +9,12 @@ import { EXAMPLES } from './examples.ts';
 
 const PAGE = readFileSync(new URL('../../../../docs/internals/protocols/peer-messages.md', import.meta.url), 'utf8');
 
-test('the page has an example of every kind, and of nothing else', () => {
+test('peer-messages.md has an example of every message kind, and no others', () => {
   assert.deepEqual([...documentedBytes(PAGE).keys()].sort(), Object.keys(EXAMPLES).sort());
 });
 
 for (const [kind, message] of Object.entries(EXAMPLES)) {
-  test(`${kind}: the documented bytes are what the code writes and reads`, () => {
+  test(`message "${kind}" encodes to and decodes from its documented bytes`, () => {
     const bytes = documentedBytes(PAGE).get(kind);
     assert.ok(bytes !== undefined);
     assert.deepEqual(bytes, encodeMessage(message));

@@ -56,7 +56,7 @@ function lengthAt(bytes: Uint8Array, length: number): number {
 }
 
 for (const [field, limit, make] of BLOBS) {
-  test(`${field}: ${limit} go through, and one more neither leaves nor comes in`, () => {
+  test(`${field} is accepted at the limit ${limit}, and rejected by encoder and decoder above it`, () => {
     const most = PEER_LIMITS[limit];
     const bytes = encodeMessage(make(new Uint8Array(most).fill(0xaa)));
     assert.deepEqual(encodeMessage(decode(bytes)), bytes);
@@ -76,7 +76,7 @@ for (const [field, limit, make] of BLOBS) {
   });
 }
 
-test('a message as a whole', () => {
+test('a message is accepted at the total size limit, and rejected above it', () => {
   const body = new Uint8Array(PEER_LIMITS.messageBytes - 14);
   const bytes = encodeMessage({ kind: 'lead', stamp: 1, body });
   assert.equal(bytes.length, PEER_LIMITS.messageBytes);
@@ -86,13 +86,13 @@ test('a message as a whole', () => {
   assert.throws(() => decode(new Uint8Array(bytes.length + 1)), beyond);
 });
 
-test('whatever one record may be fits into a message', () => {
+test('the largest record or document fits within the message size limit', () => {
   const { keyBytes, recordBytes, documentBytes, textBytes, messageBytes } = PEER_LIMITS;
   assert.ok(keyBytes + recordBytes + textBytes + 300 <= messageBytes);
   assert.ok(documentBytes + textBytes + 100 <= messageBytes);
 });
 
-test('replicas of a message', () => {
+test('a message may list 4,096 replicas, and one more is rejected', () => {
   const replica = { placementClass: 'm', partition: 1, placement: 2 };
   const ask = (count: number): PeerMessage => ({
     kind: 'change-replicas',
@@ -110,7 +110,7 @@ test('replicas of a message', () => {
   assert.throws(() => decode(longer), beyond);
 });
 
-test('keys of a page, listed or asked for', () => {
+test('a key listing may request or return 4,096 keys, and one more is rejected', () => {
   const listed = (length: number): PeerMessage => page(Array.from({ length }, () => NONE));
   const asked = (limit: number): PeerMessage => ({ ...EXAMPLES['list-keys'], limit });
   const beyond = codecError(/pageEntries: 4097, maximum 4096/);
@@ -126,7 +126,7 @@ test('keys of a page, listed or asked for', () => {
   }
 });
 
-test('texts and codes', () => {
+test('a text or code field that is too long or not printable ASCII is rejected', () => {
   const withCode = (placementClass: string): PeerMessage => ({
     ...EXAMPLES['change-replicas'],
     replicas: [{ placementClass, partition: 1, placement: 2 }],
@@ -151,7 +151,7 @@ test('texts and codes', () => {
   }
 });
 
-test('the limits are the published ones', () => {
+test('the limits match those documented in peer-messages.md', () => {
   const page = readFileSync(new URL('../../../../docs/internals/protocols/peer-messages.md', import.meta.url), 'utf8');
   const published = page.split('\n').filter((row) => row.includes('`packages/wire/src/peer/limits.ts`'));
   const sizes = published.map((row) => row.split('|')[2]?.trim());

@@ -26,7 +26,7 @@ function refusal(bytes: Uint8Array): string {
   return assert.fail('it was read');
 }
 
-test('each rule of the format refuses what breaks it', () => {
+test('an unknown version, kind, flag or code, or an out-of-range field, is rejected with its reason', () => {
   assert.match(refusal(changed('beat', 0, 2)), /version 2: expected version 1/);
   assert.match(refusal(changed('beat', 1, 0)), /near byte 2: unknown kind 0/);
   assert.match(refusal(changed('beat', 1, 99)), /unknown kind 99/);
@@ -41,7 +41,7 @@ test('each rule of the format refuses what breaks it', () => {
   assert.match(refusal(changed('refused', 15, 2)), /unknown flags 2/);
 });
 
-test('no example can be cut or lengthened', () => {
+test('every example message is rejected when truncated or followed by an extra byte', () => {
   for (const message of Object.values(EXAMPLES)) {
     const bytes = encodeMessage(message);
     for (let end = 0; end < bytes.length; end += 1) refusal(bytes.subarray(0, end));
@@ -49,7 +49,7 @@ test('no example can be cut or lengthened', () => {
   }
 });
 
-test('bytes beyond the end are not looked at, however long the array is', () => {
+test('the decoder does not read past the end offset, even if the array is longer', () => {
   const bytes = Uint8Array.of(...encodeMessage(EXAMPLES.beat), 0, 0, 0, 0);
   for (let end = 0; end < bytes.length - 4; end += 1) {
     assert.throws(() => decodeMessage(bytes, 0, end), /^CodecError: .*need \d bytes, have \d$/);
@@ -59,7 +59,7 @@ test('bytes beyond the end are not looked at, however long the array is', () => 
   assert.throws(() => decodeMessage(bytes, 2, 1), InvariantError);
 });
 
-test('a message that says what its kind cannot say is a bug of the sender', () => {
+test('encoding a message with an invalid field value throws an InvariantError', () => {
   const { beat, 'list-keys': list } = EXAMPLES;
   const wrong: readonly PeerMessage[] = [
     { ...list, ranges: [] },
@@ -74,7 +74,7 @@ test('a message that says what its kind cannot say is a bug of the sender', () =
   for (const message of wrong) assert.throws(() => encodeMessage(message), InvariantError, JSON.stringify(message));
 });
 
-test('a message is not written where it has no room', () => {
+test('encoding a message outside the bounds of its buffer throws an InvariantError', () => {
   const length = messageBytes(EXAMPLES.beat);
   assert.throws(() => encodeMessageInto(EXAMPLES.beat, new Uint8Array(length), 1), InvariantError);
   assert.throws(() => encodeMessageInto(EXAMPLES.beat, new Uint8Array(length), -1), InvariantError);

@@ -113,7 +113,7 @@ function feedText(text: string, how: Chunking): ReturnType<typeof feedAll> {
   });
 }
 
-test('a whole stream gives the commands it was made of, however it is split, parked and taken back', () => {
+test('a valid stream decodes to its commands however it is split, paused and rewound', () => {
   fc.assert(
     fc.property(pieces, chunking, (whole, how) => {
       const text = whole.map(({ wire }) => wire).join('');
@@ -127,7 +127,7 @@ test('a whole stream gives the commands it was made of, however it is split, par
   );
 });
 
-test('ten thousand damaged streams: the commands and the verdict of the reference decoder, and a small memory', () => {
+test('10,000 corrupt streams give the same result as the reference decoder, in bounded memory', () => {
   const seen = { more: 0, broken: 0, commands: 0 };
   fc.assert(
     fc.property(anyText, chunking, (text, how) => {
@@ -146,7 +146,7 @@ test('ten thousand damaged streams: the commands and the verdict of the referenc
   assert.ok(seen.more > 1000 && seen.broken > 1000 && seen.commands > 5000, JSON.stringify(seen));
 });
 
-test('a long stream holds no more than its largest command and a chunk, doubled', () => {
+test('the decoder buffers at most twice the size of the largest command plus one chunk', () => {
   const sizes = fc.array(fc.oneof(fc.nat(40), fc.nat(20_000)), { minLength: 1, maxLength: 40 });
   fc.assert(
     fc.property(sizes, fc.integer({ min: 1000, max: 30_000 }), (values, chunkBytes) => {

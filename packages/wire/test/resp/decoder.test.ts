@@ -42,27 +42,27 @@ const wire = TRANSCRIPT.map(([text]) => text).join('');
 const expected = TRANSCRIPT.flatMap(([, args]) => (args === undefined ? [] : [args]));
 const input = bytesOf(wire);
 
-describe('a transcript of commands', () => {
-  test('fed whole', () => {
+describe('a stream of array and inline commands', () => {
+  test('is decoded when fed in one chunk', () => {
     const fed = feedAll(input, []);
     assert.deepEqual(fed.commands, expected);
     assert.equal(fed.outcome, 'more');
     assert.deepEqual(meaningOf(wire, DEFAULT_RESP_LIMITS), { commands: expected, outcome: 'more' });
   });
 
-  test('in two chunks, split at every byte', () => {
+  test('is decoded when split into two chunks at any byte', () => {
     for (let cut = 0; cut <= input.length; cut += 1) {
       assert.deepEqual(feedAll(input, [cut]).commands, expected, `cut at ${cut}`);
     }
   });
 
-  test('in two chunks, split at every byte, parked behind every command', () => {
+  test('is decoded when split at any byte and paused after every command', () => {
     for (let cut = 0; cut <= input.length; cut += 1) {
       assert.deepEqual(feedAll(input, [cut], { parks: () => true }).commands, expected, `cut at ${cut}`);
     }
   });
 
-  test('in two chunks, split at every byte, every command taken back and given again', () => {
+  test('is decoded when split at any byte and every command is rewound', () => {
     for (const rewind of ['at once', 'later'] as const) {
       for (let cut = 0; cut <= input.length; cut += 1) {
         const { commands } = feedAll(input, [cut], { rewinds: () => rewind });
@@ -71,7 +71,7 @@ describe('a transcript of commands', () => {
     }
   });
 
-  test('in three chunks, the middle one of one to twelve bytes at every place', () => {
+  test('is decoded when split into three chunks with a middle one of 1 to 12 bytes', () => {
     for (let cut = 0; cut <= input.length; cut += 1) {
       for (let size = 1; size <= 12 && cut + size <= input.length; size += 1) {
         assert.deepEqual(feedAll(input, [cut, cut + size]).commands, expected, `cut at ${cut} and ${size} further`);
@@ -79,7 +79,7 @@ describe('a transcript of commands', () => {
     }
   });
 
-  test('byte by byte, with empty chunks between', () => {
+  test('is decoded when fed byte by byte, also with empty chunks in between', () => {
     const cuts = everyByte(input.length);
     assert.deepEqual(feedAll(input, cuts).commands, expected);
     assert.deepEqual(feedAll(input, cuts, { parks: () => true }).commands, expected);
@@ -87,7 +87,7 @@ describe('a transcript of commands', () => {
     assert.deepEqual(feedAll(input, twice).commands, expected);
   });
 
-  test('cut short at every byte it gives the commands that are whole', () => {
+  test('yields only its complete commands when truncated at any byte', () => {
     for (let end = 0; end <= input.length; end += 1) {
       const fed = feedAll(input.subarray(0, end), everyByte(end));
       assert.deepEqual(fed.commands, meaningOf(wire.slice(0, end), DEFAULT_RESP_LIMITS).commands, `${end} bytes`);
@@ -96,7 +96,7 @@ describe('a transcript of commands', () => {
   });
 });
 
-test('a key of 64 KiB, split at every byte near its ends, at many between, and byte by byte', () => {
+test('a command with a 64 KiB key is decoded wherever it is split, and byte by byte', () => {
   const key = Array.from({ length: 65536 }, (_, i) => String.fromCharCode((i * 7 + (i >> 8)) & 0xff)).join('');
   const commands = [['PING'], ['SET', key, 'v'], ['GET', 'a']];
   const bytes = bytesOf(commands.map((args) => arrayOf(...args)).join(''));
@@ -113,8 +113,8 @@ test('a key of 64 KiB, split at every byte near its ends, at many between, and b
   assert.deepEqual(feedAll(bytes, everyByte(bytes.length)).commands, commands);
 });
 
-describe('parked decoding', () => {
-  test('goes on behind the command without a new chunk, though the old one is gone', () => {
+describe('paused decoding', () => {
+  test('resumes without new input after the caller has overwritten the original chunk', () => {
     const chunk = bytesOf(`${arrayOf('GET', 'a')}echo b\r\n${arrayOf('GET', 'c')}*1\r\n$4\r\nPI`);
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
     decoder.feed(chunk);
@@ -138,7 +138,7 @@ describe('parked decoding', () => {
     assert.equal(decoder.next(), MORE);
   });
 
-  test('a chunk that arrives meanwhile comes behind what is left', () => {
+  test('appends a chunk that arrives during the pause to the unread input', () => {
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
     decoder.feed(bytesOf(`ping\r\n${arrayOf('GET', 'a')}*1\r\n`));
     assert.equal(decoder.next(), COMMAND);
@@ -152,7 +152,7 @@ describe('parked decoding', () => {
   });
 });
 
-describe('a stream that cannot be followed', () => {
+describe('malformed input', () => {
   const long = 'x'.repeat(21);
   const broken: readonly (readonly [wire: string, problem: RegExp])[] = [
     ['*+1\r\n', /invalid multibulk length/],
@@ -192,7 +192,7 @@ describe('a stream that cannot be followed', () => {
     ["get 'a\\'\n", /unbalanced quotes/],
   ];
   for (const [text, problem] of broken) {
-    test(JSON.stringify(text), () => {
+    test(`${JSON.stringify(text)} is a protocol error, after the preceding command is decoded`, () => {
       const before = arrayOf('PING');
       const bytes = bytesOf(before + text);
       for (const cuts of [[], [before.length], everyByte(bytes.length)]) {
@@ -205,7 +205,7 @@ describe('a stream that cannot be followed', () => {
     });
   }
 
-  test('at its limits a stream is whole', () => {
+  test('input exactly at the limits is accepted', () => {
     const ten = 'a'.repeat(10);
     const twenty = 'b'.repeat(20);
     const text = `${arrayOf('1', '2', '3')}${arrayOf(ten)}${arrayOf(ten, ten)}${twenty}\n${twenty}`;
@@ -217,8 +217,8 @@ describe('a stream that cannot be followed', () => {
   });
 });
 
-describe('memory follows what arrived', () => {
-  test('a length that is declared and not sent takes none', () => {
+describe('decoder memory', () => {
+  test('a declared length allocates no memory until the bytes arrive', () => {
     const { args, bulkBytes } = DEFAULT_RESP_LIMITS;
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
     decoder.feed(bytesOf(`*${args}\r\n$${bulkBytes}\r\n`));
@@ -234,7 +234,7 @@ describe('memory follows what arrived', () => {
     assert.ok(decoder.heldBytes <= 20_100, `${decoder.heldBytes} bytes held for 10 000`);
   });
 
-  test('nothing is held between whole commands, nor for one that has run', () => {
+  test('no input is buffered once a complete command has been returned', () => {
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
     decoder.feed(bytesOf(arrayOf('SET', 'a', 'v'.repeat(100_000))));
     assert.equal(decoder.next(), COMMAND);
@@ -246,7 +246,7 @@ describe('memory follows what arrived', () => {
     assert.equal(decoder.heldBytes, 0);
   });
 
-  test('what a large command took is let go behind it', () => {
+  test('the buffer of a large command is released once the command is complete', () => {
     const large = bytesOf(arrayOf('SET', 'a', 'v'.repeat(100_000)));
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
     for (const [chunk, progress, held] of [
@@ -260,7 +260,7 @@ describe('memory follows what arrived', () => {
     }
   });
 
-  test('what a large command took is let go behind it, even when the next has begun', () => {
+  test('the buffer of a large command is released even if the next command has begun to arrive', () => {
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
     const large = bytesOf(arrayOf('SET', 'a', 'v'.repeat(3_000_000)));
     decoder.feed(large.slice(0, 2_000_000));
@@ -283,7 +283,7 @@ describe('memory follows what arrived', () => {
     assert.deepEqual(argumentsOf(decoder), ['PING']);
   });
 
-  test('so is the room for the ranges of very many arguments', () => {
+  test('the argument offset arrays shrink after a command with 100,000 arguments', () => {
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
     decoder.feed(bytesOf(arrayOf('DEL', ...Array.from({ length: 100_000 }, () => 'k'))));
     assert.equal(decoder.next(), COMMAND);
@@ -302,10 +302,10 @@ describe('memory follows what arrived', () => {
   });
 });
 
-describe('a command that is taken back', () => {
+describe('a rewound command', () => {
   const [first, second] = [arrayOf('SET', 'k', 'value'), arrayOf('GET', 'k')];
 
-  test('comes again as often as it is taken back, also behind chunks that arrive meanwhile', () => {
+  test('is returned again after each rewind, ahead of input that arrives meanwhile', () => {
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
     decoder.feed(bytesOf(first + second.slice(0, 5)));
     for (const chunk of ['', second.slice(5), first]) {
@@ -324,7 +324,7 @@ describe('a command that is taken back', () => {
     ]);
   });
 
-  test('is held, whole, until it has been given again and let go', () => {
+  test('stays buffered until it has been returned again, and is then released', () => {
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
     const large = arrayOf('SET', 'k', 'v'.repeat(100_000));
     decoder.feed(bytesOf(large));

@@ -74,9 +74,9 @@ const BARE: readonly Row[] = [
 ];
 
 for (const [name, rows] of Object.entries({ BLANKS, DOUBLE, SINGLE, BARE })) {
-  describe(name.toLowerCase(), () => {
+  describe(`splitting an inline command (${name.toLowerCase()})`, () => {
     for (const [line, words] of rows) {
-      test(JSON.stringify(line), () => {
+      test(`${JSON.stringify(line)} ${words ? `gives ${JSON.stringify(words)}` : 'has unbalanced quotes'}`, () => {
         assert.deepEqual(split(line), words);
         // Check the reference decoder against the same cases.
         assert.deepEqual(wordsOf(line.replace(/\r$/, '')), words);

@@ -51,21 +51,21 @@ const INTEGERS = [
   Number.MAX_SAFE_INTEGER,
 ];
 
-describe('golden bytes', () => {
+describe('reply encoding', () => {
   for (const [name, write, resp2, resp3 = resp2] of KINDS) {
-    test(name, () => {
+    test(`"${name}" has the expected bytes in RESP2 and RESP3`, () => {
       assert.equal(written(2, write), resp2);
       assert.equal(written(3, write), resp3);
     });
   }
 
-  test('one behind the other', () => {
+  test('consecutive replies of every type are encoded as the concatenation of their bytes', () => {
     const all: Write = (reply) => KINDS.forEach(([, write]) => write(reply));
     assert.equal(written(2, all), KINDS.map(([, , resp2]) => resp2).join(''));
     assert.equal(written(3, all), KINDS.map(([, , resp2, resp3]) => resp3 ?? resp2).join(''));
   });
 
-  test('the protocol may change between two replies', () => {
+  test('the protocol may change from RESP2 to RESP3 between two replies', () => {
     const reply = new ReplyBuffer();
     reply.null();
     reply.protocol = 3;
@@ -74,16 +74,16 @@ describe('golden bytes', () => {
   });
 });
 
-describe('integers', () => {
+describe('integer replies', () => {
   for (const value of INTEGERS.flatMap((one) => (one === 0 ? [0, -0] : [one, -one]))) {
-    test(`${value}`, () =>
+    test(`${value} is encoded in decimal`, () =>
       assert.equal(
         written(2, (reply) => reply.integer(value)),
         `:${value}\r\n`,
       ));
   }
 
-  test('any safe integer', () => {
+  test('any safe integer is encoded in decimal', () => {
     fc.assert(
       fc.property(fc.maxSafeInteger(), fc.nat(16), (value, shift) => {
         const some = Math.trunc(value / 10 ** shift);
@@ -97,9 +97,9 @@ describe('integers', () => {
   });
 });
 
-describe('growth', () => {
+describe('buffer growth', () => {
   for (const [name, write, resp2] of KINDS) {
-    test(`${name}, as often as it takes, at every offset from the end of the room`, () => {
+    test(`repeated "${name}" replies stay intact wherever the buffer has to grow`, () => {
       for (let offset = 0; offset < 40; offset += 1) {
         const reply = new ReplyBuffer();
         const before = 'x'.repeat(reply.bytes.length - 24 - offset);
@@ -110,7 +110,7 @@ describe('growth', () => {
     });
   }
 
-  test('a reply larger than twice the room', () => {
+  test('a reply larger than twice the capacity is written intact', () => {
     const large = new Uint8Array(1_000_000).fill(0x61);
     const reply = new ReplyBuffer();
     reply.ok();
@@ -122,7 +122,7 @@ describe('growth', () => {
 
 describe('discard', () => {
   for (const lent of [true, false]) {
-    test(`keeps the rest at every place, ${lent ? 'in another array when lent' : 'in the same array'}`, () => {
+    test(`keeps the unsent bytes at any offset, ${lent ? 'in a new array if the old is in use' : 'in place'}`, () => {
       const whole = KINDS.map(([, , resp2]) => resp2).join('');
       for (let count = 0; count <= whole.length; count += 1) {
         const reply = new ReplyBuffer();
@@ -138,7 +138,7 @@ describe('discard', () => {
       }
     });
 
-    test(`keeps a rest larger than the first room, ${lent ? 'lent' : 'not lent'}`, () => {
+    test(`keeps unsent bytes that exceed the initial capacity, ${lent ? 'in a new array' : 'in place'}`, () => {
       const reply = new ReplyBuffer();
       const rest = 'b'.repeat(100_000);
       reply.ok();
@@ -148,7 +148,7 @@ describe('discard', () => {
     });
   }
 
-  test('lets a large array go when all of it has been sent, and keeps one that is not', () => {
+  test('releases an array above 256 KiB once everything is sent, and keeps a smaller one', () => {
     for (const [length, kept] of [
       [100_000, true],
       [1_000_000, false],

@@ -32,7 +32,7 @@ function write(buffer: ReplyBuffer, reply: Reply): void {
   } else assert.fail('not of this test');
 }
 
-it('what the server writes is read back, whatever the splits and the version', () => {
+it('replies from ReplyBuffer are decoded unchanged in RESP2 and RESP3, however they are split', () => {
   fc.assert(
     fc.property(
       fc.array(tree, { maxLength: 6 }),
@@ -66,7 +66,7 @@ const garbage = fc.oneof(
     .map((text) => Buffer.from(text, 'latin1')),
 );
 
-it('garbage gives replies or a CodecError, the same in one piece and byte by byte', () => {
+it('arbitrary input gives the same replies or CodecError in one chunk and byte by byte', () => {
   const run = (bytes: Uint8Array, step: number): string => {
     const decoder = new ReplyDecoder();
     const seen: string[] = [];

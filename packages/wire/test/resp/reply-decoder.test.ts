@@ -53,9 +53,9 @@ const KINDS: readonly (readonly [string, Reply])[] = [
   ['*2\r\n|1\r\n+ttl\r\n:3\r\n:1\r\n:2\r\n', [1, 2]],
 ];
 
-describe('replies', () => {
+describe('ReplyDecoder', () => {
   for (const [text, wanted] of KINDS) {
-    it(`${JSON.stringify(text)}, whole and split at every byte`, () => {
+    it(`decodes ${JSON.stringify(text)} whole and split at any byte`, () => {
       const bytes = bytesOf(text);
       for (let at = 0; at <= bytes.length; at += 1) {
         const decoder = new ReplyDecoder();
@@ -71,7 +71,7 @@ describe('replies', () => {
     });
   }
 
-  it('a stream of all of them, byte by byte and in one piece', () => {
+  it('decodes a stream of every reply type, in one chunk and byte by byte', () => {
     const bytes = bytesOf(KINDS.map(([text]) => text).join(''));
     const wanted = KINDS.map(([, reply]) => reply);
     const whole = new ReplyDecoder();
@@ -86,7 +86,7 @@ describe('replies', () => {
     assert.deepEqual(got, wanted);
   });
 
-  it('what is not RESP is refused for good', () => {
+  it('throws a CodecError on invalid RESP, and on every later call', () => {
     const sins = [
       '?\r\n',
       '\r\n',
@@ -119,7 +119,7 @@ describe('replies', () => {
     }
   });
 
-  it('limits hold before the bytes are there', () => {
+  it('rejects a reply that exceeds a limit before the whole reply has arrived', () => {
     for (const text of ['$21\r\n', `+${'a'.repeat(31)}`, '*7\r\n', '%4\r\n', '*1\r\n*1\r\n*1\r\n*1\r\n']) {
       const decoder = new ReplyDecoder(SMALL);
       decoder.push(bytesOf(text));
@@ -130,7 +130,7 @@ describe('replies', () => {
     assert.throws(() => decoder.next(), /a reply exceeds the size limit/);
   });
 
-  it('a length that lies costs nothing', () => {
+  it('waits for the data of a huge declared length without counting it as buffered', () => {
     const decoder = new ReplyDecoder();
     decoder.push(bytesOf(`*${DEFAULT_REPLY_LIMITS.items}\r\n`));
     assert.equal(decoder.next(), undefined);
@@ -139,7 +139,7 @@ describe('replies', () => {
     assert.ok(decoder.unfinishedBytes < 64);
   });
 
-  it('what it answers stays as it is when the buffer is used again', () => {
+  it('a returned bulk string is unchanged when the input buffer is reused', () => {
     const decoder = new ReplyDecoder();
     decoder.push(bytesOf('$3\r\nabc\r\n'));
     const first = decoder.next();
@@ -149,7 +149,7 @@ describe('replies', () => {
   });
 });
 
-it('a command is read by the server as it was given', () => {
+it('commandBytes encodes binary arguments that RespDecoder decodes unchanged', () => {
   const value = Uint8Array.from([0, 13, 10, 255]);
   const bytes = commandBytes(['TORC.PUT', value, new Uint8Array(0)]);
   assert.equal(Buffer.from(bytes).toString('latin1'), '*3\r\n$8\r\nTORC.PUT\r\n$4\r\n\0\r\n\u00ff\r\n$0\r\n\r\n');
