@@ -290,7 +290,7 @@ function ceilingsIn(engine: Engine, clock: ExpiryClock): CeilingStore {
 
 /**
  * Decides which tombstones a standalone node may purge. It has the only copy of the data, so it may purge all of them
- * up to its latest timestamp. Members of a ring must agree on that timestamp: see `horizon-keeper.ts`.
+ * up to its latest timestamp. Members of a ring must agree on that timestamp: see `tombstone-horizon.ts`.
  */
 async function standaloneForgetRule(
   parts: Pick<NodeParts, 'engine' | 'clock' | 'stamps' | 'broker'>,

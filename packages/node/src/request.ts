@@ -20,7 +20,7 @@ export const WITHOUT_MAJORITY = ['serve', 'refuse'] as const;
 export type WithoutMajority = (typeof WITHOUT_MAJORITY)[number];
 
 export interface RequestHead {
-  /** The arc (range of ring positions) that contains all of the command's keys. See `LeaderApi.arcAt`. */
+  /** The id of the hash range that contains all of the command's keys. See `LeaderApi.arcAt`. */
   readonly arc: number;
   /** The encoded command, which only the leader decodes. A read with an empty body only confirms leadership. */
   readonly body: Uint8Array;

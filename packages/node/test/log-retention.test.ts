@@ -5,7 +5,7 @@ import { topologyOf } from '@torc/sim/cluster/cluster-world';
 import { logNumbers } from '@torc/storage/commit-log/names';
 import { NodeWorld, OPTIONS } from './support/node-world.ts';
 
-test('a conversion to a ring that is prepared and never begun does not hold the log', async () => {
+test('a conversion to a ring that is prepared but never started does not prevent log truncation', async () => {
   const world = new NodeWorld();
   const node = await world.open();
   const topology = topologyOf({
@@ -23,7 +23,7 @@ test('a conversion to a ring that is prepared and never begun does not hold the 
   assert.equal(logNumbers(world.disk.list('')).length, 1);
 });
 
-test('a start with a much smaller memtable than the log was written with takes writes at once', async () => {
+test('a node accepts writes at once after replaying a log much larger than its memtable limit', async () => {
   const world = new NodeWorld();
   await world.open();
   for (let n = 0; n < 100; n += 1) world.write(`key ${n}`, 'v'.repeat(1000));

@@ -35,7 +35,7 @@ export interface DatabaseStatus {
   /** Whether the database rejects commands, because a change of its layout has not finished. */
   readonly isClosed: boolean;
   /**
-   * The keys and table bytes of one copy of the database. They are estimated from the members that answered, and are
+   * The keys and table bytes of one replica of the database. They are estimated from the members that answered, and are
    * null if none of its replicas did.
    */
   readonly keys: number | null;

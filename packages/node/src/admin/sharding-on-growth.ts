@@ -56,7 +56,7 @@ export function planAfter(
   return { ...plan, epoch: topology.epoch, shards: shards ? [DB] : [], warnings: [...notes, ...plan.warnings] };
 }
 
-/** Whether database 0 is unsharded and not changing, and the ring would have more members than copies. */
+/** Whether database 0 is unsharded and not changing, and the ring would have more members than replicas. */
 function outgrowsCopies(topology: Topology, added: number): boolean {
   const members = topology.members.filter(({ state }) => state !== 'leaving').length + added;
   const isChanging = layoutRequestsOf(topology).some(({ db }) => db === DB);

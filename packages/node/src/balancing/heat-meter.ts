@@ -21,7 +21,7 @@ const MAX_DATABASES = 64;
 /** Minimum number of latency samples. With fewer, the p99 would just be the maximum. */
 const MIN_WAITS = 100;
 
-/** The kind of access to a key. `copy` is a read that any replica may serve, even a follower. */
+/** `copy` is a read that any replica may serve, even a follower. */
 export type Access = 'write' | 'read' | 'copy';
 
 const COLUMNS: Readonly<Record<Access, number>> = { write: 0, read: 1, copy: 2 };

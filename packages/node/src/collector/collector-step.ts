@@ -7,7 +7,7 @@
  * 3. The owner page is freed last, so a sweep finds every unfinished collection.
  * 4. Nothing is written for an id that a long command is building.
  * 5. Replacing a head ends the holds that can see it, so a deleted collection is freed regardless of holds. A live one
- *    is shared with them (`hold-turns.ts`).
+ *    is shared with them (`hold-arbiter.ts`).
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';

@@ -1,7 +1,7 @@
 /**
  * Lets the collector of a standalone node get past a damaged block. The part of the block that belongs to a deleted
  * collection is discarded from its table, so that the other pages can be listed and freed. A ring instead rebuilds the
- * replica (`replication/recovery/damage-care.ts`).
+ * replica (`replication/recovery/damage-repair.ts`).
  *
  * Discarding cannot be undone, and may uncover older versions of the pages. It therefore needs a durable state in which
  * no head has the collection's id. A head can get an id only from another head, so that state is final.

@@ -22,7 +22,7 @@ export interface DatabaseSurveyParts extends Needs<'clock' | 'engine' | 'peers' 
 
 export type DatabaseReport = Pick<Databases, 'epoch' | 'hasStagedCopy' | 'hints' | 'stored' | 'storeId'>;
 
-/** The reason why a member sent no report. With `too-old`, it runs a release without unsharded databases. */
+/** With `too-old`, the member runs a release without unsharded databases. */
 export type NoReport = 'unreachable' | 'not-ready' | 'too-old';
 
 export class DatabaseSurvey {

@@ -1,4 +1,4 @@
-/** Finds out at startup whether the record of uses (`use-record.ts`) has a gap. */
+/** Finds out at startup whether the record of uses (`usage-record.ts`) has a gap. */
 import { DiskError } from '@torc/base/errors';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import type { Topology } from '@torc/cluster/topology/topology';

@@ -1,4 +1,4 @@
-/** Decides from the record of uses (`use-record.ts`) whether a database may be sharded without an operator's order. */
+/** Decides from the record of uses (`usage-record.ts`) whether a database may be sharded automatically. */
 import type { TorcNode } from '../node.ts';
 import { mayBreakPrograms } from './use-record.ts';
 import { useWarnings } from './use-text.ts';

@@ -1,4 +1,4 @@
-/** Keeps a member's record of database uses (`use-record.ts`) in sync with those of the other members. */
+/** Keeps a member's record of database uses (`usage-record.ts`) in sync with those of the other members. */
 import { USES } from '@torc/base/ports/transport';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { runAside } from '@torc/storage/run-aside';

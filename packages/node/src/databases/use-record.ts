@@ -1,6 +1,6 @@
 /**
  * A node's durable record of the commands that would behave differently if their database were sharded
- * (`docs/internals/databases.md`). On a ring, the members merge their records (`use-exchange.ts`).
+ * (`docs/internals/databases.md`). On a ring, the members merge their records (`usage-exchange.ts`).
  *
  * 1. The first use of each kind is saved at once, but no reply waits for that.
  * 2. Later uses only replace the example. Their rate is limited, and commands are not even examined above that rate.

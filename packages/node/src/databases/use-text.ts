@@ -1,4 +1,4 @@
-/** Describes the recorded uses of databases (`use-record.ts`) for operators. */
+/** Describes the recorded uses of databases (`usage-record.ts`) for operators. */
 import { durationText } from '@torc/base/quantity-text';
 import type { DatabaseUse, Use } from './use-record.ts';
 

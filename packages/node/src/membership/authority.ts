@@ -1,7 +1,7 @@
 /**
  * Lets one fixed member, the *authority*, change the topology on its own, as earlier releases expect. The authority is
  * the first of the voting members. This mode ends when the voters start to agree on changes as a group
- * (`topology-maker.ts`).
+ * (`topology-editor.ts`).
  *
  * These rules ensure that no version number of a partition's replica list is issued twice, even if the authority loses
  * its disk:

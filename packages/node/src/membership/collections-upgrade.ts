@@ -83,7 +83,7 @@ export class CollectionsUpgrade implements GateKeeper {
     const { changes, clock, ring } = this.#parts;
     if (ring.topology.allowsCollections === true) return;
     this.#look();
-    // A new ring allows collections in the change that hands the topology over to the voters (`topology-maker.ts`).
+    // A new ring allows collections in the change that hands the topology over to the voters (`topology-editor.ts`).
     if (this.#isProposing || !isAgreed(ring.topology) || !changes.isLeading || !this.#isDue(ring.topology)) return;
     this.#isProposing = true;
     const allow = (now: Topology): Topology | undefined =>

@@ -1,6 +1,6 @@
 /**
  * Decides the layouts of a new ring. Every database starts unsharded, except those with siblings. Database 0 is sharded
- * once the ring has more members than copies.
+ * once the ring has more members than replicas.
  */
 import { GROWING_DATABASE } from '@torc/cluster/topology/shard-on-growth';
 import { type Bucket, DEFAULT_BUCKETS } from '../bucket.ts';

@@ -27,7 +27,7 @@ export class HeardStarts {
     for (const { actor, boot, life } of decodeStarts(bytes, file.path).starts) this.#heard.set(actor, { boot, life });
   }
 
-  /** The last known start of a peer. */
+  /** The last known boot of a peer. */
   of(actor: number): StartName | undefined {
     return this.#heard.get(actor);
   }

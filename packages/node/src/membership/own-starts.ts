@@ -1,5 +1,5 @@
 /**
- * The starts (boots) recorded on this disk, newest last. If a peer has recorded a start that is not in this list, the
+ * This node's boots as recorded on this disk, newest last. If a peer has recorded a boot that is not in this list, the
  * node has run on a different disk.
  */
 import type { StartName } from '@torc/wire/peer/messages';

@@ -1,13 +1,13 @@
 /**
  * Detects that this node's disk was replaced or restored from an older copy.
  *
- * The node sends a startup handshake (`greet`) to each peer. The peer replies with the last start (boot) of this node
- * that it has recorded. If this node's disk has no record of that start, the disk has lost data. The node then requests
+ * The node sends a startup handshake (`greet`) to each peer. The peer replies with the last boot of this node
+ * that it has recorded. If this node's disk has no record of that boot, the disk has lost data. The node then requests
  * a topology change that marks all its replicas as rebuilding, and serves no data until that change is made
- * (`recovery-status.ts`). Afterwards it adds the missing starts to its disk, so that the same loss is not detected
+ * (`recovery-status.ts`). Afterwards it adds the missing boots to its disk, so that the same loss is not detected
  * again.
  *
- * A peer may first accept the current start, and later report a start from another disk. That means that a second
+ * A peer may first accept the current boot, and later report a boot from another disk. That means that a second
  * process is running under this node's name. The second process has the member's newer votes and writes, so this
  * process stops.
  */

@@ -1,6 +1,6 @@
 /**
- * Encodes a list of node starts (`docs/internals/formats/starts.md`). The format is used for two files: the node's own
- * starts, and the last known start of each peer.
+ * Encodes a list of node boots (`docs/internals/formats/starts.md`). The format is used for two files: the node's own
+ * boots, and the last known boot of each peer.
  */
 import { asciiBytes, equalBytes, readU32, readU53, writeU32, writeU53 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';

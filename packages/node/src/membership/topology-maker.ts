@@ -1,6 +1,6 @@
 /**
  * Creates new versions of the topology. Normally a group of voting members agrees on each change. At first, however,
- * one fixed member makes changes on its own. It is called the *authority* (`authority.ts`).
+ * one fixed member makes changes on its own. It is called the *authority* (`topology-authority.ts`).
  *
  * Once the authority is connected to every member, it hands its role over to the voters. It does so by writing the
  * topology in a newer format. Older releases, which do not support voting, cannot read that format. A node that is

@@ -6,7 +6,7 @@ import type { Peers } from './peers.ts';
 
 const TIMEOUT_MS = 2000;
 
-/** The reason why a member sent no report. With `unsupported`, it runs an older release or is an embedded node. */
+/** With `unsupported`, the member runs an older release or is an embedded node. */
 export type NoReport = 'unreachable' | 'timed-out' | 'starting' | 'unsupported';
 
 export class PeerReports {

@@ -69,7 +69,7 @@ export class EngineCopies implements Copies {
    * caller discards those replicas.
    */
   readonly spoiled: number[] = [];
-  /** Whether the persisted replication state (marks) could not be read because of a damaged block. */
+  /** Whether the persisted replication state could not be read because of a damaged block. */
   areMarksLost = false;
   readonly #parts: NodeParts;
   readonly #partitions: () => Partitions;

@@ -115,8 +115,8 @@ export class Partitions {
   }
 
   /**
-   * The id of the hash range ("arc", see `@torc/cluster/ring/doubling`) that contains a key, or `undefined` if there is
-   * no such database, or if it is closed.
+   * The id of the hash range (see `@torc/cluster/ring/doubling`) that contains a key, or `undefined` if there is no
+   * such database, or if it is closed.
    */
   arcAt(db: number, position: number): number | undefined {
     const part = partitionAt(this.#openFirsts[db], position, this.#arcBits);
@@ -124,7 +124,7 @@ export class Partitions {
   }
 
   /**
-   * Returns the partition that contains the hash range with the id `arc`. Returns `undefined` if the range spans
+   * Returns the partition that contains the hash range with this id. Returns `undefined` if the range spans
    * several partitions. That happens if the node that chose the range did not expect the partitions to be split. It
    * also returns `undefined` if the partition no longer exists.
    */

@@ -2,8 +2,8 @@
  * Deletes all keys of some databases, on a standalone node or at the leader of an unsharded database. The keys are
  * listed from a snapshot, and each gets its own tombstone, in small batches.
  *
- * Commands for these databases wait behind a barrier (`hold.ts`) meanwhile, so they see all keys or none. The batches
- * are separate log entries, so a flush that is interrupted leaves some keys.
+ * Commands for these databases wait behind a barrier (`key-hold.ts`) meanwhile, so they see all keys or none. The
+ * batches are separate log entries, so a flush that is interrupted leaves some keys.
  */
 import { siblingCount, winnerIsTombstone } from '@torc/base/record/single';
 import { EngineKey } from '@torc/storage/key';

@@ -1,4 +1,4 @@
-/** The write set of a hold (`hold.ts`). It outlasts the slices that use it, and remembers the keys that they access. */
+/** The write set of a `Hold`. It outlasts the slices that use it, and remembers the keys that they access. */
 import type { TorcRecord } from '@torc/base/record/record';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import type { CollectionId, Identity } from '@torc/collections/pages/page-store';

@@ -1,4 +1,4 @@
-/** The open holds of a node (`hold.ts`), and the commands that wait to open one. */
+/** The open holds of a node (`key-hold.ts`), and the commands that wait to open one. */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Identity } from '@torc/collections/pages/page-store';
 import type { EngineKey } from '@torc/storage/key';

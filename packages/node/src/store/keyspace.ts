@@ -70,7 +70,7 @@ export class Keyspace {
   readonly #next = new NextVersion();
   readonly #view = new ReadView();
   /**
-   * The keys that `foresee` has prefetched and hashed. Commands access them in the same order, so a lookup only has to
+   * The keys that `prefetch` has loaded and hashed. Commands access them in the same order, so a lookup only has to
    * compare with the next key in this list.
    */
   readonly #foreseen: EngineKey[] = [];
@@ -105,7 +105,7 @@ export class Keyspace {
   }
 
   /**
-   * Discards the list of prefetched keys (see `foresee`). The list refers to the caller's input buffer, which the
+   * Discards the list of prefetched keys. The list refers to the caller's input buffer, which the
    * caller may reuse after this call.
    */
   forget(): void {
@@ -114,8 +114,7 @@ export class Keyspace {
   }
 
   /**
-   * Returns the key's position on the hash ring. If the key was prefetched with `foresee`, the hash computed there is
-   * reused.
+   * Returns the key's position on the hash ring. If the key was prefetched, the hash computed then is reused.
    */
   positionOf(db: number, bytes: Uint8Array, start: number, end: number): number {
     return this.#aim(db, bytes, start, end).position;

@@ -8,9 +8,9 @@
  *   are inactive until they are marked as empty, and the topology has a new version of their partitions' replica lists.
  *   The node then becomes sound, and the leaders rebuild the replicas.
  *
- * If all peers are down, the node becomes sound anyway, so that it can serve weak consistency levels. This does not
- * apply if no peer has ever accepted the node with this disk. Such a disk may be an empty replacement, with which the
- * node would have no data and would reuse timestamps.
+ * If all peers are down, the node becomes sound anyway, so that it can serve leaderless requests. This does not apply
+ * if no peer has ever accepted the node with this disk. Such a disk may be an empty replacement, with which the node
+ * would have no data and would reuse timestamps.
  *
  * There are two limitations:
  * - Peers recognize an older copy because they have recorded a later start of this node. While all such peers are down,

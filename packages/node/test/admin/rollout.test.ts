@@ -13,20 +13,20 @@ const ALONE = partition([1], []);
 
 const CASES: readonly (readonly [name: string, held: SurveyedPartition[], needed: number, behind: number])[] = [
   ['a healthy member may stop', [HEALTHY], 0, 0],
-  ['it is needed while another is down', [HEALTHY, partition([1, 2], [1, 2])], 1, 0],
-  ['it is needed while another catches up', [partition([1, 2, 3], [1, 2])], 1, 0],
-  ['it may stop while it catches up itself', [partition([1, 2, 3], [2, 3])], 0, 1],
-  ['an election has to end first', [partition([1, 2, 3], [])], 1, 1],
-  ['without any majority it may stop, and has not caught up', [ALONE, ALONE], 0, 2],
-  ['a partition without a majority does not hold up the others', [HEALTHY, ALONE], 0, 0],
-  ['one of two replicas does not wait', [partition([1, 2], [1, 2], [1, 2])], 0, 0],
-  ['a member without replicas has caught up', [], 0, 0],
+  ['a member may not stop while another replica is down', [HEALTHY, partition([1, 2], [1, 2])], 1, 0],
+  ['a member may not stop while another replica catches up', [partition([1, 2, 3], [1, 2])], 1, 0],
+  ['a member may stop while its own replica catches up', [partition([1, 2, 3], [2, 3])], 0, 1],
+  ['a member may not stop during an election', [partition([1, 2, 3], [])], 1, 1],
+  ['a member may stop, but counts as behind, if none of its partitions has a majority', [ALONE, ALONE], 0, 2],
+  ['a partition without a majority does not block a rolling restart', [HEALTHY, ALONE], 0, 0],
+  ['a member may stop at once if its partition has only two replicas', [partition([1, 2], [1, 2], [1, 2])], 0, 0],
+  ['a member without replicas counts as caught up', [], 0, 0],
 ];
 
 for (const [name, held, needed, behind] of CASES) {
   test(name, () => assert.deepEqual(rolloutStatus(held, 1, new Set()), { needed, behind }));
 }
 
-test('a quiesced member counts as stopped', () => {
+test('a member may not stop while a majority depends on it because another member is quiesced', () => {
   assert.equal(rolloutStatus([HEALTHY], 1, new Set([2])).needed, 1);
 });

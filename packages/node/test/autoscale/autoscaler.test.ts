@@ -138,13 +138,13 @@ async function grown(): Promise<World> {
   return world;
 }
 
-test('one member runs it; nodes come one by one, and are stopped after they have left', async () => {
+test('one autoscaler is active, adds nodes one at a time, and stops each only after its removal', async () => {
   const world = await grown();
   await world.scheduler.runFor(120_000);
   assert.deepEqual(world.events, ['remove auto-2', 'stop auto-2', 'remove auto-1', 'stop auto-1']);
 });
 
-test('another member takes over, and grows the ring while the first is down', async () => {
+test('another autoscaler takes over and adds a node while the active one is down', async () => {
   const world = new World();
   await world.scheduler.runFor(10_000);
   world.kill('n1');
@@ -153,7 +153,7 @@ test('another member takes over, and grows the ring while the first is down', as
   assert.deepEqual(world.events, ['n1 runs', 'n2 runs', 'start auto-1']);
 });
 
-test('a claim that commits without being confirmed is logged, once', async () => {
+test('a takeover that succeeds although its request timed out is logged once', async () => {
   const world = new World();
   await world.scheduler.runFor(10_000);
   world.fault = 'claim-unconfirmed';
@@ -162,7 +162,7 @@ test('a claim that commits without being confirmed is logged, once', async () =>
   assert.deepEqual(world.events, ['n1 runs', 'n2 runs']);
 });
 
-test('the successor stops a node that left while no autoscaler ran, once all members answer', async () => {
+test('a new autoscaler stops a node that its predecessor removed, once all members reply', async () => {
   const world = await grown();
   await world.until(() => world.isChanging);
   world.kill('n1');
@@ -180,7 +180,7 @@ test('no node is stopped while members disagree on the topology', async () => {
   assert.deepEqual(world.events, ['remove auto-2']);
 });
 
-test('no node is removed without a plan that has room, or by a member that was replaced meanwhile', async () => {
+test('no node is removed if the others lack disk space, or if another autoscaler took over meanwhile', async () => {
   const world = await grown();
   world.fault = 'no-room';
   await world.scheduler.runFor(60_000);
@@ -192,7 +192,7 @@ test('no node is removed without a plan that has room, or by a member that was r
   assert.deepEqual(world.events, []);
 });
 
-test('a node that does not join is stopped, and its name is tried again', async () => {
+test('a node that does not join in time is stopped, and started again under the same name', async () => {
   const world = new World();
   [world.commands, world.fault] = [500, 'never-joins'];
   await world.until(() => world.starts === 2);
@@ -200,7 +200,7 @@ test('a node that does not join is stopped, and its name is tried again', async 
   assert.deepEqual(world.events, ['n1 runs', 'start auto-1', late, 'stop auto-1', 'start auto-1']);
 });
 
-test('a provider that fails is asked again seldom, and blocks nothing for good', async () => {
+test('a failed start is retried after a pause, and a failed stop does not block further removals', async () => {
   const failing = new World();
   [failing.commands, failing.fault] = [500, 'start-fails'];
   await failing.scheduler.runFor(66_000);
@@ -211,7 +211,7 @@ test('a provider that fails is asked again seldom, and blocks nothing for good',
   assert.equal(world.events[1], 'auto-2 is not a member, and could not be stopped: no rights');
 });
 
-test('without a provider it only advises', async () => {
+test('an autoscaler without a node provider reports recommendations and starts no node', async () => {
   const world = new World(true);
   world.commands = 500;
   await world.scheduler.runFor(60_000);
@@ -223,7 +223,7 @@ test('without a provider it only advises', async () => {
   assert.deepEqual(world.events, ['n1 runs']);
 });
 
-test("only a prefix and a plain number make a name the provider's", () => {
+test('the next node name ignores members whose names are not the prefix plus a canonical number', () => {
   const members = ['n7', 'auto-2', 'auto-10', 'auto-011', 'auto-12x', 'auto-13; true', 'auto-1e3'];
   assert.deepEqual(nextNode(members, { prefix: 'auto-', firstNumber: 1 }), { name: 'auto-11', number: 11 });
 });

@@ -6,7 +6,7 @@ import { HeatMeter, type SampledKey, partitionHeat } from '../../src/balancing/h
 const A: SampledKey = { db: 0, slot: 1, name: 'a', access: 'write' };
 const LONG: SampledKey = { db: 0, slot: 2, name: undefined, access: 'copy' };
 
-test('a steady load has its rate in every phase of a window, and is forgotten within ten seconds', () => {
+test('a steady load reports a constant rate, which drops to zero ten seconds after the load ends', () => {
   const meter = new HeatMeter(0);
   for (let nowMs = 0; nowMs < 30_000; nowMs += 10) {
     if (nowMs >= 1000) assert.equal(Math.round(meter.commandsPerSecond(nowMs)), 800);
@@ -19,7 +19,7 @@ test('a steady load has its rate in every phase of a window, and is forgotten wi
   assert.deepEqual([meter.commandsPerSecond(40_000), meter.keys(40_000), [...meter.slots(40_000)]], [0, [], []]);
 });
 
-test('keys that come once stay out of a full sketch, and a hot key that comes late lacks only its first sample', () => {
+test('a full hot-key table rejects keys seen once, and admits a hot key at its second sample', () => {
   const meter = new HeatMeter(0);
   for (let slot = 2; slot < 5000; slot += 1) meter.add([{ ...A, slot, name: `cold ${slot}` }], 1, 1, 0);
   for (let count = 0; count < 10; count += 1) meter.add([A], 1, 1, 0);
@@ -29,7 +29,7 @@ test('keys that come once stay out of a full sketch, and a hot key that comes la
   assert.equal([...meter.slots(0)].length, 4999);
 });
 
-test('the p99 needs a hundred samples, so one slow command of an idle node is none', () => {
+test('the p99 latency is reported as 0 until there are 100 samples', () => {
   const meter = new HeatMeter(0);
   meter.waited(900, 0);
   assert.equal(meter.p99Ms(0), 0);

@@ -80,18 +80,18 @@ function spanOf(text: string): Span {
 }
 
 const REPLACEMENTS: Record<string, (world: World) => unknown> = {
-  'a delete': (world) => world.remove('key'),
-  'a string': (world) => world.write('key', 'value'),
-  'a string with a causal context': (world) =>
+  'its key is deleted': (world) => world.remove('key'),
+  'a string overwrites it': (world) => world.write('key', 'value'),
+  'a string with a causal context overwrites it': (world) =>
     world.write('key', 'value', { context: world.record('key')?.vector ?? [] }),
-  'an expiry': (world) => world.setExpiry('key', world.node.wallMs() + 10),
-  'a flush': (world) => world.scheduler.settle(world.node.flushDatabases([0], undefined)),
-  'a small collection': (world) =>
+  'its key expires': (world) => world.setExpiry('key', world.node.wallMs() + 10),
+  'FLUSHDB runs': (world) => world.scheduler.settle(world.node.flushDatabases([0], undefined)),
+  'a small collection replaces it': (world) =>
     world.node.keyspace.atomically(() => {
       world.remove('key');
       world.push('key', 1);
     }),
-  'a transaction that also created and deleted another': (world) =>
+  'a transaction replaces it and deletes the replacement': (world) =>
     world.node.keyspace.atomically(() => {
       world.remove('key');
       world.push('key', 50);
@@ -112,7 +112,7 @@ for (const [name, replace] of Object.entries(REPLACEMENTS)) {
   });
 }
 
-test('a huge key is deleted with one write, and freed in slices across a crash', async () => {
+test('a large collection is deleted with one write, and its pages are freed in slices across a crash', async () => {
   const world = await opened();
   world.push('key', 8000);
   await world.flush();
@@ -133,7 +133,7 @@ test('a huge key is deleted with one write, and freed in slices across a crash',
   world.edit('key', LIST_SHAPE, (list) => assert.equal(list.tree(0).count, 50));
 });
 
-test('an expiry that is removed at the last moment keeps all pages, also through a compaction', async () => {
+test('a collection whose expiry is removed at the last moment keeps all pages through a compaction', async () => {
   const world = await opened();
   const id = world.push('key', 100);
   world.setExpiry('key', world.node.wallMs() + 101);
@@ -146,7 +146,7 @@ test('an expiry that is removed at the last moment keeps all pages, also through
   assert.equal(world.node.figures().collector.freedPages, 0);
 });
 
-test('an expired collection never returns without its pages when the clock goes back', async () => {
+test('an expired collection does not reappear without its pages after a restart with the clock set back', async () => {
   for (const crashAfterMs of [99, 101, 103, 106, 120]) {
     const world = await opened();
     const id = world.push('key', 100);
@@ -160,7 +160,7 @@ test('an expired collection never returns without its pages when the clock goes 
   }
 });
 
-test('freeing detached subtrees neither fails WATCH nor outranks a hinted write', async () => {
+test('freeing the pages of a trimmed list keeps its WATCH stamp and its rank against hinted writes', async () => {
   const world = await opened();
   world.push('key', 400);
   world.edit('key', LIST_SHAPE, (list) => list.trim(0, 0, 390));
@@ -174,7 +174,7 @@ test('freeing detached subtrees neither fails WATCH nor outranks a hinted write'
   assert.notEqual(watched(), stamp);
 });
 
-test('the index of a trimmed sorted set is cleaned, from cold pages', async () => {
+test('the index entries of members trimmed from a sorted set are freed when its pages are on disk', async () => {
   const world = await opened();
   world.edit('key', SORTED_SET_SHAPE, (collection) => {
     const set = new SortedSet(collection);
@@ -200,7 +200,7 @@ test('the hourly sweep deletes expired fields that are never read', async () => 
   world.edit('key', HASH_SHAPE, (collection) => assert.equal(collection.tree(0).count, 20));
 });
 
-test('a sweep reads the owner pages only', async () => {
+test('a sweep looks up only one page, the owner page, of each collection', async () => {
   const world = await opened();
   for (let n = 0; n < 100; n += 1) world.push(`key ${n}`, 30);
   await world.expectRest();
@@ -210,7 +210,7 @@ test('a sweep reads the owner pages only', async () => {
   assert.equal(world.node.pageLookups - before, 100);
 });
 
-test('a collection that the full queue has dropped is found by a sweep', async () => {
+test('a sweep frees the deleted collections that did not fit into the garbage queue', async () => {
   const world = await opened();
   const { garbage } = world.node.collector;
   garbage.capacity = 130;
@@ -221,7 +221,7 @@ test('a collection that the full queue has dropped is found by a sweep', async (
   assert.equal(world.pages, 0);
 });
 
-test('an id that is being built is left alone', async () => {
+test('the pages of a collection are not freed while a command is still building it', async () => {
   const world = await opened();
   const id = world.push('key', 100);
   const { pages } = world;
@@ -234,7 +234,7 @@ test('an id that is being built is left alone', async () => {
   await world.expectRest();
 });
 
-test('a broken tree stops neither the collector nor its own deletion', async () => {
+test('a collection with a missing page can be deleted, and does not block the freeing of others', async () => {
   const world = await opened();
   world.push('broken', 100);
   world.edit('broken', LIST_SHAPE, (list) => {
@@ -252,7 +252,7 @@ test('a broken tree stops neither the collector nor its own deletion', async () 
   assert.equal(world.pages, 0);
 });
 
-test('pages without an owner page are kept while their head may exist', async () => {
+test('the pages of a collection whose owner page is missing are freed only after its key is deleted', async () => {
   const world = await opened();
   world.push('key', 100);
   world.edit('key', LIST_SHAPE, (list) => list.head.freePage(0, 0));
@@ -267,7 +267,7 @@ test('pages without an owner page are kept while their head may exist', async ()
   await world.expectRest();
 });
 
-test('the collector keeps up with a client that creates and deletes without a pause', async () => {
+test('the collector keeps up with a client that continuously creates and deletes collections', async () => {
   const world = new World();
   // Every step then ends a time slice, and is followed by a rest.
   await world.open(TINY, 1);
@@ -281,7 +281,7 @@ test('the collector keeps up with a client that creates and deletes without a pa
   assert.ok(world.pages < 50, `${world.pages} pages remain`);
 });
 
-test('pages are freed on a full disk', async () => {
+test('the pages of a deleted collection are freed even when the disk is full', async () => {
   const world = new World();
   const options = { ...TINY, engine: { ...TINY.engine, reserveBytes: 256 * 1024 } };
   await world.open(options);

@@ -79,7 +79,7 @@ for (const [place, text] of [
   ['in its middle', 'list 500 '],
   ['at its end', `list ${ELEMENTS - 1} `],
 ] as const) {
-  test(`a deleted collection with a damaged block ${place} is freed, and the damage with it`, async () => {
+  test(`a deleted collection with a damaged block ${place} is freed, and no damaged range remains`, async () => {
     const world = await opened();
     await world.damage(await world.storeList('list'), text);
     await world.delete('list');
@@ -99,14 +99,14 @@ test('a deleted collection is freed although its owner page is damaged', async (
   assert.ok(world.node.collector.figures.freedPages > 90);
 });
 
-test('a collection without an owner page is kept while a damaged key may be its head', async () => {
+test('a collection with a damaged owner page is not freed if the damaged block may also hold its key', async () => {
   const world = await opened();
   await world.damage(await world.storeList('list'), 'list 0 ');
   await world.delete('list');
   assert.equal(world.node.collector.figures.freedPages, 0);
 });
 
-test('the damage of a live collection stays an error', async () => {
+test('a damaged block of a live collection is not discarded, and compaction reports the damage', async () => {
   for (const text of ['list 0 ', 'list 500 ']) {
     const world = await opened();
     await world.damage(await world.storeList('list'), text);
@@ -119,7 +119,7 @@ test('the damage of a live collection stays an error', async () => {
   }
 });
 
-test('a damaged table does not keep compaction from freeing the others', async () => {
+test('a damaged table does not prevent compaction from reclaiming space in other tables', async () => {
   const world = await opened();
   const path = await world.storeList('list');
   await world.storeList('garbage');
@@ -130,7 +130,7 @@ test('a damaged table does not keep compaction from freeing the others', async (
   assert.ok(world.tableBytes < before - 80_000, `${world.tableBytes} of ${before} bytes are left`);
 });
 
-test('newer runs are still merged above a damaged table', async () => {
+test('newer sorted runs are still compacted while an older table is damaged', async () => {
   const world = await opened();
   await world.damage(await world.storeList('list'), 'list 500 ');
   assert.equal(await world.compact(), 'damaged');

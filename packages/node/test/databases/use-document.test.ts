@@ -21,7 +21,7 @@ const VERSION_1 = `torc uses 1
 sum c353b3e9
 `;
 
-test('merges give the same document in any order, and it decodes to the same entries', () => {
+test('merging usage entries in any order gives the same document, which survives a round trip', () => {
   fc.assert(
     fc.property(entries, entries, entries, (a, b, c) => {
       const left = encodeEntries(mergeEntries([...mergeEntries([...a, ...b]), ...c]));
@@ -32,7 +32,7 @@ test('merges give the same document in any order, and it decodes to the same ent
   );
 });
 
-test('version 1 is read, and any changed or missing byte is detected', () => {
+test('a version 1 usage document is decoded, and any changed or missing byte is detected', () => {
   const bytes = asciiBytes(VERSION_1);
   assert.equal(latin1Text(encodeEntries(decodeEntries(bytes))), VERSION_1);
   for (const [at, byte] of bytes.entries()) {

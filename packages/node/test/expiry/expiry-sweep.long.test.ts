@@ -27,7 +27,7 @@ async function fill(world: NodeWorld, count: number, ttlMs: (n: number) => numbe
 }
 
 for (const place of ['the memtable', 'tables', 'the log of an earlier start'] as const) {
-  test(`expired keys in ${place} stop counting within seconds, and their tombstones keep the dots`, async () => {
+  test(`expired keys in ${place} are replaced within seconds by tombstones with the same write id`, async () => {
     const world = await opened();
     await fill(world, 3000, (n) => [5000, HOUR_MS, 0][n % 3] as number);
     const dot = world.record('k0')?.siblings[0]?.dot;
@@ -58,7 +58,7 @@ test('a key whose expiry was extended or removed survives the expiry of its old 
   assert.deepEqual([world.value('extended'), world.value('persistent'), world.valueCount], ['new', 'new', 2]);
 });
 
-test('a node without expiring keys runs no timer, and the next such key starts the sweep again', async () => {
+test('the sweep sets no timer while no key has an expiry, and resumes when one is written', async () => {
   const world = await opened();
   for (let round = 0; round < 2; round += 1) {
     await fill(world, 10, () => 3000);
@@ -67,7 +67,7 @@ test('a node without expiring keys runs no timer, and the next such key starts t
   }
 });
 
-test('each sibling is deleted at its own expiry', async () => {
+test('each sibling (concurrent value) of a key is deleted at its own expiry time', async () => {
   const world = await opened();
   for (const ttlMs of [1000, 5000, HOUR_MS]) {
     world.write('a', String(ttlMs), { context: [], expiresAtMs: world.node.wallMs() + ttlMs });
@@ -79,7 +79,7 @@ test('each sibling is deleted at its own expiry', async () => {
   assert.deepEqual(tombstones(), [false, true, true]);
 });
 
-test('a sibling that a hold sees expired is deleted, and the hold stays open', async () => {
+test('a sibling that expired before a key hold was opened is deleted without invalidating the hold', async () => {
   const world = await opened();
   for (const ttlMs of [10, 1000]) {
     world.write('a', String(ttlMs), { context: [], expiresAtMs: world.node.wallMs() + ttlMs });
@@ -116,7 +116,7 @@ test('after its first pass over a table the sweep reads only blocks with expired
   assert.ok(visited <= 2 * 19, `${visited} blocks for 19 keys: an index block and a data block each`);
 });
 
-test('tombstones that a full disk took back are written again', async () => {
+test('tombstones of expired keys that a full disk rolled back are written again later', async () => {
   const world = await opened();
   await fill(world, 1000, () => 3000);
   await world.flush();
@@ -128,7 +128,7 @@ test('tombstones that a full disk took back are written again', async () => {
   assert.equal(world.valueCount, 0);
 });
 
-test('a damaged block keeps only its own keys from being deleted', async () => {
+test('a damaged block does not prevent the deletion of expired keys in other blocks', async () => {
   const world = await opened({ ...OPTIONS, engine: { ...OPTIONS.engine, codec: 0 } });
   await fill(world, 2000, () => 5000);
   await world.flush();
@@ -138,7 +138,7 @@ test('a damaged block keeps only its own keys from being deleted', async () => {
   assert.ok(world.valueCount > 0 && world.valueCount < 50, `${world.valueCount} values are left`);
 });
 
-test('a flush of the database deletes expired keys that the sweep has not reached', async () => {
+test('FLUSHDB also deletes expired keys that the sweep has not reached yet', async () => {
   const world = await opened();
   await fill(world, 100, (n) => (n < 60 ? 20 : 0));
   await world.pass(20);
@@ -146,7 +146,7 @@ test('a flush of the database deletes expired keys that the sweep has not reache
   assert.equal(world.valueCount, 0);
 });
 
-test('a flush of a database with siblings deletes a value behind an expired one', async () => {
+test('FLUSHDB deletes a live sibling of a key whose newest sibling has expired', async () => {
   const world = await opened({ ...OPTIONS, buckets: [{ name: 'carts', db: 0, conflict: 'siblings' }] });
   world.write('a', 'older', { context: [] });
   world.write('a', 'newer', { context: [], expiresAtMs: world.node.wallMs() + 10 });
@@ -156,7 +156,7 @@ test('a flush of a database with siblings deletes a value behind an expired one'
   assert.equal(world.value('a'), undefined);
 });
 
-test('beside writes, flushes, compactions and crashes exactly the expired keys go', async () => {
+test('exactly the expired keys are deleted during random writes, flushes, compactions and crashes', async () => {
   const options = { ...OPTIONS, engine: { ...OPTIONS.engine, memtableBytes: 16_384, blockBytes: 512 } };
   for (let seed = 1; seed <= 6; seed += 1) {
     const world = await opened(options, 0.2, seed);

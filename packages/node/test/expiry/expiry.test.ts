@@ -12,7 +12,7 @@ async function opened(): Promise<NodeWorld> {
   return world;
 }
 
-test('a value lives up to the last millisecond before its expiry and not one longer', async () => {
+test('a value is readable until the last millisecond before its expiry time, and not after', async () => {
   const world = await opened();
   world.write('a', 'v', { expiresAtMs: world.node.wallMs() + 50 });
   world.write('past', 'v', { expiresAtMs: world.node.wallMs() });
@@ -23,7 +23,7 @@ test('a value lives up to the last millisecond before its expiry and not one lon
   assert.equal(world.value('a'), undefined);
 });
 
-test('what has expired stays expired when the wall clock is set back, and later expiries still come in time', async () => {
+test('when the wall clock is set back, expired keys stay expired and new keys still expire on time', async () => {
   const world = await opened();
   world.write('a', 'v', { expiresAtMs: world.node.wallMs() + 50 });
   await world.pass(60);
@@ -38,7 +38,7 @@ test('what has expired stays expired when the wall clock is set back, and later 
   assert.equal(world.value('a'), undefined);
 });
 
-test('what had expired stays expired after a restart with the wall clock set back', async () => {
+test('an expired key stays expired after a restart with the wall clock set back', async () => {
   for (const mode of LOSS_MODES) {
     const world = await opened();
     world.write('a', 'v', { expiresAtMs: world.node.wallMs() + 50 });
@@ -52,7 +52,7 @@ test('what had expired stays expired after a restart with the wall clock set bac
   }
 });
 
-test('many quick restarts do not make time run ahead: nothing expires early', async () => {
+test('repeated quick restarts do not advance the expiry clock, so no key expires early', async () => {
   const world = await opened();
   const expiresAtMs = world.node.wallMs() + 60_000;
   world.write('a', 'v', { expiresAtMs });
@@ -67,7 +67,7 @@ test('many quick restarts do not make time run ahead: nothing expires early', as
   }
 });
 
-test('a context from far in the future moves stamps, not the time that expiry is judged by', async () => {
+test('a causal context with a timestamp far in the future does not make other keys expire', async () => {
   const world = await opened();
   world.write('a', 'v', { expiresAtMs: world.node.wallMs() + 60_000 });
   const ahead = world.write('b', '1') + 4096 * HOUR_MS * 24;
@@ -78,7 +78,7 @@ test('a context from far in the future moves stamps, not the time that expiry is
   assert.equal(world.value('a'), 'v');
 });
 
-test('an expiry up to 2^53 - 1 is kept exactly and does not expire', async () => {
+test('an expiry time up to 2^53 - 1 is stored exactly, and the key stays readable', async () => {
   const world = await opened();
   for (const expiresAtMs of [2 ** 31, 2 ** 32, 2 ** 32 + 1].map((ms) => ms + 1_800_000_000_000)) {
     world.write(`k${expiresAtMs}`, 'v', { expiresAtMs });
@@ -91,7 +91,7 @@ test('an expiry up to 2^53 - 1 is kept exactly and does not expire', async () =>
   assert.equal(world.value('a'), 'v');
 });
 
-test('expiry comes after the choice of the winner: an expired winner does not let an older sibling back', async () => {
+test('under last-write-wins, an older sibling does not become visible when the newest one expires', async () => {
   const world = await opened();
   world.write('a', 'older', { context: [] });
   world.write('a', 'newer', { context: [], expiresAtMs: world.node.wallMs() + 10 });
@@ -108,7 +108,7 @@ async function forgetting(): Promise<NodeWorld> {
   return world;
 }
 
-test('deleted and expired records are forgotten at the bottom and never come back', async () => {
+test('compaction into the bottom level purges deleted and expired records permanently', async () => {
   for (const mode of LOSS_MODES) {
     const world = await forgetting();
     world.write('deleted', 'v');
@@ -128,7 +128,7 @@ test('deleted and expired records are forgotten at the bottom and never come bac
   }
 });
 
-test('above an older version nothing is forgotten: a flush alone keeps tombstones, and the deleted stays deleted', async () => {
+test('a flush keeps a tombstone while an older table still holds a value of the key', async () => {
   const world = await opened();
   world.write('a', 'v');
   await world.flush();
@@ -141,7 +141,7 @@ test('above an older version nothing is forgotten: a flush alone keeps tombstone
   assert.equal(world.valueCount, 0);
 });
 
-test('a start after something was forgotten, with the wall clock set back, is not before the time by which that was', async () => {
+test('after a restart with the wall clock set back, the expiry clock is not before the last purge', async () => {
   const world = await forgetting();
   world.write('a', 'v', { expiresAtMs: world.node.wallMs() + 2000 });
   world.clock.jumpWall(-HOUR_MS);
@@ -153,7 +153,7 @@ test('a start after something was forgotten, with the wall clock set back, is no
   assert.ok(world.node.wallMs() >= forgottenMs);
 });
 
-test('a key that was forgotten and written again starts a clock of its own', async () => {
+test('a key that is written again after its tombstone was purged starts a new version vector', async () => {
   const world = await forgetting();
   world.write('a', 'v');
   world.remove('a');
@@ -162,7 +162,7 @@ test('a key that was forgotten and written again starts a clock of its own', asy
   assert.deepEqual(world.record('a')?.vector, [{ actor: 1, since: stamp, upto: stamp }]);
 });
 
-test('a record with siblings is not forgotten, though its winner is dead: the others were never seen', async () => {
+test('compaction does not purge a record with several siblings when the newest one has expired', async () => {
   const world = await forgetting();
   world.write('a', 'unseen', { context: [] });
   world.write('a', 'short', { context: [], expiresAtMs: world.node.wallMs() + 10 });
@@ -172,7 +172,7 @@ test('a record with siblings is not forgotten, though its winner is dead: the ot
   assert.equal(world.record('a')?.siblings.length, 2);
 });
 
-test('a clock that jumped and was put right leaves the node ahead, until it was stopped for as long', async () => {
+test('after a forward clock jump is undone, the expiry clock stays ahead until an equally long downtime', async () => {
   const world = await opened();
   world.clock.jumpWall(HOUR_MS);
   world.node.keyspace.prepare();

@@ -10,17 +10,17 @@ import { firstTopology } from '@torc/node/membership/first-topology';
 const ALL = DEFAULT_BUCKETS.map(({ db }) => db);
 const without = (...dbs: number[]): number[] => ALL.filter((db) => !dbs.includes(db));
 
-test('every database starts unsharded, except database 0 in a ring with more members than copies', () => {
+test('every database starts unsharded, except database 0 in a ring with more members than replicas', () => {
   for (const count of [1, 2, 3]) assert.deepEqual(firstLayouts({}, count), { unsharded: ALL, shardsOnGrowth: true });
   assert.deepEqual(firstLayouts({}, 4), { unsharded: without(0), shardsOnGrowth: false });
 });
 
-test('databases with siblings are sharded', () => {
+test('a database that keeps siblings starts sharded', () => {
   const buckets = DEFAULT_BUCKETS.map((one) => (one.db === 2 ? { ...one, conflict: 'siblings' as const } : one));
   assert.deepEqual(firstLayouts({}, 3, buckets).unsharded, without(2));
 });
 
-test('a list of sharded databases leaves the others to the default', () => {
+test('listing some databases as sharded leaves the others with their default layout', () => {
   assert.deepEqual(firstLayouts({ sharded: [5] }, 3), { unsharded: without(5), shardsOnGrowth: true });
   assert.deepEqual(firstLayouts({ sharded: [0] }, 3), { unsharded: without(0), shardsOnGrowth: false });
 });
@@ -30,7 +30,7 @@ test('a list of unsharded databases pins all layouts, whatever the size of the r
   assert.deepEqual(firstLayouts({ unsharded: [] }, 3), { unsharded: [], shardsOnGrowth: false });
 });
 
-test('a database cannot be in both lists', () => {
+test('listing a database as both sharded and unsharded is reported as a conflict', () => {
   assert.match(pinConflict({ sharded: [1, 2], unsharded: [2, 3] }) ?? '', /^database 2 is listed as both/);
   assert.equal(pinConflict({ sharded: [1], unsharded: [2] }), undefined);
 });

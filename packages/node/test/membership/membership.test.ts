@@ -40,7 +40,7 @@ function freshDisk(seed: number = 1): SimDisk {
   return new SimDisk({ clock: new SimClock(new Scheduler()), random: new SimRandom(seed) });
 }
 
-test('the same list in any order founds the same cluster, byte for byte', () => {
+test('the same members listed in any order give a byte-identical first topology', () => {
   const bytes = encodeTopology(firstTopology('ducks', MEMBERS));
   for (const order of [
     [2, 0, 1],
@@ -52,7 +52,7 @@ test('the same list in any order founds the same cluster, byte for byte', () => 
   }
 });
 
-test('a large ring is founded with the same bytes as by release 1dd33f72', () => {
+test('the first topology of a 14-member ring is encoded exactly as by commit 1dd33f72', () => {
   const members = Array.from({ length: 14 }, (_, n) => ({
     id: `n${n}`,
     host: `h${n}`,
@@ -65,7 +65,7 @@ test('a large ring is founded with the same bytes as by release 1dd33f72', () =>
   assert.equal(crc32c(bytes, 0, bytes.length - 4), 0x27ea358e);
 });
 
-test('every partition of three nodes has three full replicas, and each node is first of a third', () => {
+test('in a new three-node ring, each partition has three replicas and preferred leaders are spread evenly', () => {
   const { classes, members, voters, buckets } = firstTopology('ducks', MEMBERS);
   const placements = classes[0]?.placements ?? [];
   assert.equal(placements.length, 256);
@@ -80,7 +80,7 @@ test('every partition of three nodes has three full replicas, and each node is f
   assert.equal(buckets.length, 16);
 });
 
-test('a fresh directory becomes a member, and is one at every later start, with a higher boot number', async () => {
+test('an enrolled directory keeps its identity at the next start, and its boot number increases', async () => {
   const disk = freshDisk();
   const first = await settle(disk, enrol(disk, expected('n2')));
   assert.deepEqual(first.identity, { clusterId: 'ducks', node: 'n2', actor: 2, boot: 1 });
@@ -93,7 +93,7 @@ test('a fresh directory becomes a member, and is one at every later start, with 
   assert.deepEqual(readIdentity(disk), second.identity);
 });
 
-test('what cannot be is refused, and nothing is written', async () => {
+test('an invalid enrolment is rejected with its reason, and creates no files', async () => {
   const refused = async (disk: SimDisk, what: Expected, why: RegExp): Promise<void> => {
     const before = disk.list('');
     await assert.rejects(
@@ -124,7 +124,7 @@ test('what cannot be is refused, and nothing is written', async () => {
   requireNoMember(freshDisk());
 });
 
-test('a directory that a member has started in, and whose identity is missing, is given to nobody', async () => {
+test('a directory that a member has used is reported as damaged if its identity file is missing', async () => {
   const disk = freshDisk();
   await settle(disk, enrol(disk, expected('n1')));
   disk.remove(IDENTITY_FILE);
@@ -136,7 +136,7 @@ test('a directory that a member has started in, and whose identity is missing, i
   await assert.rejects(enrol(disk, expected('n1')), { name: 'DamageError', path: IDENTITY_FILE });
 });
 
-test('damage is named, and never passes for a directory of nobody', async () => {
+test('a corrupt identity or topology file is reported as damage, not treated as an unused directory', async () => {
   const disk = freshDisk();
   await settle(disk, enrol(disk, expected('n1')));
   const sound = readSmallFile(disk, IDENTITY_FILE, 1000) as Uint8Array;
@@ -159,7 +159,7 @@ test('damage is named, and never passes for a directory of nobody', async () => 
   await assert.rejects(enrol(disk, expected('n1')), DamageError);
 });
 
-test('a crash anywhere while a cluster is founded leaves a directory that can be started again', async () => {
+test('a crash at any point of bootstrapping leaves a directory that can be started again', async () => {
   for (const mode of LOSS_MODES) {
     for (let seed = 1; seed <= 1; seed += 1) {
       let crashes = 0;
@@ -183,7 +183,7 @@ test('a crash anywhere while a cluster is founded leaves a directory that can be
   }
 });
 
-test('a boot number that was given is never given again, wherever a crash strikes', async () => {
+test('a boot number is never reused after a crash at any point of startup', async () => {
   for (const mode of LOSS_MODES) {
     let disk = freshDisk(5);
     let highest = (await settle(disk, enrol(disk, expected('n1')))).identity.boot;
@@ -202,7 +202,7 @@ test('a boot number that was given is never given again, wherever a crash strike
   }
 });
 
-test('the documented identity is what the code writes', async () => {
+test('the identity file is written exactly as in the documented example', async () => {
   const disk = freshDisk();
   await settle(disk, writeIdentity(disk, { clusterId: 'torc-174a4a737e60dc9a', node: 'n1', actor: 1, boot: 1 }));
   const text = printableText(readSmallFile(disk, IDENTITY_FILE, 1000) as Uint8Array).replaceAll('\\x0a', '\n');
@@ -214,7 +214,7 @@ test('the documented identity is what the code writes', async () => {
   );
 });
 
-test('an admitted node starts again without a list of members, and not once it was removed', async () => {
+test('a node that joined restarts without a member list, and is rejected after its removal', async () => {
   const disk = freshDisk();
   const first = firstTopology('ducks', MEMBERS, { partitionBits: 1 });
   const node = { id: 'n4', host: 'n4', rack: 'r', dc: 'd', weight: 1, address: 'n4:6379' };

@@ -25,7 +25,7 @@ function files(disk: SimDisk): { readonly heard: AtomicFile; readonly own: Atomi
   return { heard: new AtomicFile(disk, 'cluster/heard'), own: new AtomicFile(disk, 'cluster/starts') };
 }
 
-test('the documented bytes are what the code writes and reads', () => {
+test('a boot list is encoded and decoded exactly as in the documented example', () => {
   const bytes: number[] = [];
   for (const row of readFileSync(PAGE, 'utf8').split('\n')) {
     const [, hex] = /^[\da-f]{4} {2}((?:[\da-f]{2} )*[\da-f]{2})(?: {2,}.*)?$/.exec(row) ?? [];
@@ -36,7 +36,7 @@ test('the documented bytes are what the code writes and reads', () => {
   assert.deepEqual(decodeStarts(Uint8Array.from(bytes), 'starts'), list);
 });
 
-test('every flipped bit and every cut is damage', () => {
+test('any flipped bit or truncation of a boot list is detected as damage', () => {
   const bytes = encodeStarts({ hasMet: false, starts: [{ actor: 2, boot: 3, life: 4 }] });
   for (let bit = 0; bit < bytes.length * 8; bit += 1) {
     const flipped = bytes.slice();
@@ -47,7 +47,7 @@ test('every flipped bit and every cut is damage', () => {
     assert.throws(() => decodeStarts(bytes.subarray(0, end), 'starts'), DamageError);
 });
 
-test('a start is noted after the one that was known; a disk that does not know that one notes nothing', async () => {
+test("a peer's new boot is recorded only if the peer names its previously recorded boot", async () => {
   const { scheduler, disk } = world(1);
   const heard = new HeardStarts(files(disk).heard);
   const settle = <T>(work: Promise<T>): Promise<T> => scheduler.settle(work);
@@ -64,7 +64,7 @@ test('a start is noted after the one that was known; a disk that does not know t
   assert.deepEqual(again.of(7), second, 'what was noted is durable');
 });
 
-test('a disk knows its own starts, and of a long row believes the ones before it', async () => {
+test('a node recognizes its recorded boots, and accepts any boot older than its full list', async () => {
   const { scheduler, disk } = world(2);
   const own = new OwnStarts(files(disk).own, 3);
   for (let boot = 1; boot <= 1030; boot += 1) await scheduler.settle(own.add({ boot, life: boot * 2 }));
@@ -77,7 +77,7 @@ test('a disk knows its own starts, and of a long row believes the ones before it
   assert.equal(again.knows({ boot: 1031, life: 1 }), false);
 });
 
-test('a crash at any operation leaves the old file or the new one', async () => {
+test('a crash at any point of an atomic save leaves either the old or the new content', async () => {
   for (const loss of LOSS_MODES) {
     for (let operation = 1; ; operation += 1) {
       const { scheduler, disk } = world(operation);
@@ -106,7 +106,7 @@ test('a crash at any operation leaves the old file or the new one', async () => 
   }
 });
 
-test('saves take their turn, and the newest stays', async () => {
+test('after concurrent saves, an atomic file has the content of the last one', async () => {
   const { scheduler, disk } = world(3);
   const file = files(disk).own;
   const saves = [1, 2, 3, 4].map((n) => file.save(Uint8Array.of(n)));
@@ -117,7 +117,7 @@ test('saves take their turn, and the newest stays', async () => {
   assert.equal(file.read(), undefined);
 });
 
-test('a full disk leaves the file as it was', async () => {
+test('an atomic save that fails on a full disk leaves the old content', async () => {
   const { scheduler, disk } = world(4);
   const file = files(disk).own;
   await scheduler.settle(file.save(Uint8Array.of(1)));

@@ -11,7 +11,7 @@ import { Scheduler } from '@torc/sim/scheduler';
 import { type ClusterFiles, openClusterFiles, VOTE_FILE } from '../../src/membership/cluster-files.ts';
 import { firstTopology } from '../../src/membership/first-topology.ts';
 
-test('a damaged vote refuses the start, and a salvage makes the member one that lost its disk', async () => {
+test('a damaged vote file fails the start, and salvage discards it and records a data loss', async () => {
   const scheduler = new Scheduler();
   const disk = new SimDisk({ clock: new SimClock(scheduler), random: new SimRandom(1) });
   const first = firstTopology('c', [{ id: 'n1', host: 'h', rack: 'r', dc: 'd', weight: 1 }], { partitionBits: 0 });

@@ -50,7 +50,7 @@ class World {
   }
 }
 
-test('work goes from its ceiling to its floor when commits get slow, back again, and is free without clients', async () => {
+test('the share of background work falls while commits are slow, recovers, and is unlimited when idle', async () => {
   const world = new World();
   world.commitMs = 5;
   await world.scheduler.runFor(1000);
@@ -65,7 +65,7 @@ test('work goes from its ceiling to its floor when commits get slow, back again,
   await world.assertShare('catch-up', 1);
 });
 
-test('a kind of lower priority keeps its floor', async () => {
+test('lower-priority background work keeps its minimum share while higher-priority work runs', async () => {
   const world = new World();
   world.commitMs = 20;
   void world.work('repair');
@@ -74,7 +74,7 @@ test('a kind of lower priority keeps its floor', async () => {
   await world.assertShare('repair', SHARES.repair.floor);
 });
 
-test('an attempt is turned down while its kind rests, and no timer is set for that', () => {
+test('attempt() declines work of a kind that has used up its share, without setting a timer', () => {
   const clock = new SimClock(new Scheduler());
   clock.setTimer = (): never => assert.fail('a timer');
   const pacer = new Pacer(clock, SILENT_PROBE);
@@ -85,7 +85,7 @@ test('an attempt is turned down while its kind rests, and no timer is set for th
   assert.ok(attempt('catch-up'));
 });
 
-test('the p99 of a window passes over its slowest hundredth', () => {
+test('the p99 latency of a window excludes its slowest 1% of samples', () => {
   const clock = new SimClock(new Scheduler());
   const pacer = new Pacer(clock, SILENT_PROBE);
   for (let n = 0; n < 300; n += 1) pacer.served(-((n * 7) % 300));

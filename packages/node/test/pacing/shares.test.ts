@@ -14,7 +14,7 @@ function after(outlook: Outlook, windows: number, window: Partial<Window>): Outl
 
 const USUAL = after(FIRST_OUTLOOK, 10, {});
 
-test('a slower foreground or a late event loop halves the allowance, and two calm seconds restore it', () => {
+test('higher client latency or event-loop lag halves the background allowance; eight normal windows restore it', () => {
   assert.equal(after(USUAL, 8, { p99Ms: 6, hadBackgroundWork: true }).allowance, 1);
   assert.equal(after(USUAL, 1, { lagMs: LATE_LOOP_MS + 1 }).allowance, 0.5);
   const strained = after(USUAL, 4, { p99Ms: 8, hadBackgroundWork: true });
@@ -22,17 +22,17 @@ test('a slower foreground or a late event loop halves the allowance, and two cal
   assert.equal(after(strained, 8, {}).allowance, 1);
 });
 
-test('neither one stall nor the harm of background work soon passes for the usual', () => {
+test('one stall, or latency caused by background work, barely raises the baseline latency', () => {
   assert.ok((after(USUAL, 1, { p99Ms: 5000 }).usualMs ?? 0) < 6);
   assert.ok(after(USUAL, 120, { p99Ms: 15, hadBackgroundWork: true }).allowance < 0.01);
 });
 
-test('a load that stays slower becomes the usual, also beside work that never ends', () => {
+test('a lasting rise in client latency becomes the baseline, even during continuous background work', () => {
   assert.equal(after(USUAL, 40, { p99Ms: 15 }).allowance, 1);
   assert.equal(after(USUAL, 1000, { p99Ms: 15, hadBackgroundWork: true }).allowance, 1);
 });
 
-test('the allowance goes to the first kind at work, and every kind keeps a floor', () => {
+test('only the highest-priority active kind of work gets more than its minimum share', () => {
   for (const [at, kind] of WORK_KINDS.entries()) {
     const { ceiling, floor } = SHARES[kind];
     const share = (allowance: number, others: readonly string[]): string =>
@@ -44,7 +44,7 @@ test('the allowance goes to the first kind at work, and every kind keeps a floor
   }
 });
 
-test('without clients only the daily repair is held back', () => {
+test('without client load, only the daily repair is throttled', () => {
   const heldBack = WORK_KINDS.filter((kind) => shareOf(kind, 'idle', () => true) < 1);
   assert.deepEqual(heldBack, ['daily-repair']);
 });

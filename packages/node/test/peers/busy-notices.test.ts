@@ -68,7 +68,7 @@ function world({ features = [BUSY_NOTICES], isTls = false } = {}): World {
   return { notices, link, dedicated, pass: (ms) => scheduler.runUntil(() => false, ms) };
 }
 
-test('the work of one turn adds up, and that of separate turns does not', async () => {
+test('a busy notice is triggered by the total work of one event-loop turn, not of separate turns', async () => {
   const { notices, link, dedicated, pass } = world();
   notices.announce(300 * KIB);
   await pass(1);
@@ -79,13 +79,13 @@ test('the work of one turn adds up, and that of separate turns does not', async 
   assert.deepEqual(dedicated, []);
 });
 
-test('a notice is repeated only when the work has doubled', () => {
+test('a busy notice is sent again only when the work has doubled', () => {
   const { notices, link } = world();
   for (let count = 0; count < 200; count += 1) notices.announce(100 * KIB);
   assert.deepEqual(link.durations, [600, 1200, 2400, 4800]);
 });
 
-test('a notice is withdrawn after its large message has been sent', async () => {
+test('a busy notice is withdrawn once the large message has left the send queue', async () => {
   const { notices, link, pass } = world();
   notices.announce(4000 * KIB);
   link.queuedBytes = 4000 * KIB;
@@ -96,13 +96,13 @@ test('a notice is withdrawn after its large message has been sent', async () => 
   assert.deepEqual(link.durations, [4000, 0]);
 });
 
-test('a peer of an earlier release gets no notice and no further connection', () => {
+test('a peer of an earlier release gets no busy notice and no dedicated connection', () => {
   const { notices, link, dedicated } = world({ features: [], isTls: true });
   notices.announce(4000 * KIB);
   assert.deepEqual([link.durations, dedicated], [[], []]);
 });
 
-test('over TLS, one notice for the longest time is also sent on a connection that carries nothing else', async () => {
+test('over TLS, one busy notice of the maximum duration is sent, also on a dedicated connection', async () => {
   const { notices, link, dedicated, pass } = world({ isTls: true });
   notices.announce(600 * KIB);
   notices.announce(20_000 * KIB);

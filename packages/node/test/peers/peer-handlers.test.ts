@@ -5,7 +5,7 @@ import { PeerHandlers } from '../../src/peers/peer-handlers.ts';
 
 const ASK_TIME = { kind: 'ask-time', id: 1, stamp: 0, remainingMs: 10 } as const;
 
-test('a request is refused until its kind has a handler, and a kind has only one', async () => {
+test('a request is refused until its kind has a handler, and a second handler cannot be registered', async () => {
   const handlers = new PeerHandlers();
   assert.equal((await handlers.serve(2, ASK_TIME, 10)).kind, 'refused');
   const register = (): void => handlers.onRequest('ask-time', (from) => ({ kind: 'time', wallMs: from }));
@@ -14,7 +14,7 @@ test('a request is refused until its kind has a handler, and a kind has only one
   assert.throws(register, /one handler/);
 });
 
-test('only a handler that returns false closes the connection', () => {
+test('a connection is closed only if its message handler returns false', () => {
   const handlers = new PeerHandlers();
   const body = new Uint8Array(0);
   handlers.onMessage('lead', () => false);

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import type { Connection } from '@torc/base/ports/transport';
 import { Speaking } from '../../src/peers/speaking.ts';
 
-test('a connection that another one displaces is closed, so that its peer begins a new stream', () => {
+test("a peer's previous connection is closed, and reported once, when a new connection replaces it", () => {
   const events: string[] = [];
   const connection = (name: string): Connection => ({
     kind: 'urgent',

@@ -10,7 +10,7 @@ function peer(node: string, ...features: string[]): PeerIdentity {
   return { clusterId: 'c', node, boot: 1, formatNumber: 4, features };
 }
 
-test('a peer is a member by its name and its actor number', () => {
+test('a peer is recognized as a member only if both its name and its numeric id match', () => {
   assert.equal(memberActor(FIXED, peer('n1', actorFeature(1))), 1);
   assert.equal(memberActor(FIXED, peer('n1', actorFeature(2))), undefined);
   assert.equal(memberActor(FIXED, peer('n1')), undefined);

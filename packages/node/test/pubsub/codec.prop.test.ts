@@ -17,7 +17,7 @@ const count = fc.record({
   count: fc.nat(),
 });
 
-test('a list decodes to what was encoded', () => {
+test('a list of messages and subscriber counts survives an encoding round trip', () => {
   const property = fc.property(fc.array(message), fc.array(count), (messages, counts) => {
     const writer = new ByteWriter();
     for (const one of messages) writeMessage(writer, one);

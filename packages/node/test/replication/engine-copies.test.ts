@@ -33,7 +33,7 @@ function keyList(key: string, db = 0): Uint8Array {
   return writer.written;
 }
 
-test('what a command wrote is there elsewhere, value, count and all', async () => {
+test("applying a leader's changes on a follower reproduces its value and key count", async () => {
   const [leader, follower] = [await new CopiesWorld(1).open(), await new CopiesWorld(2).open()];
   leader.copies.begin();
   assert.equal(leader.copies.written(), undefined);
@@ -47,7 +47,7 @@ test('what a command wrote is there elsewhere, value, count and all', async () =
   assert.equal(follower.count(), 0);
 });
 
-test('a caught-up follower reads no record for an append, and still counts right and shows nothing old', async (t) => {
+test('a caught-up follower applies appends without reading old records, with correct values and counts', async (t) => {
   const [leader, follower] = [await new CopiesWorld(1).open(), await new CopiesWorld(2).open()];
   const write = (key: string, value?: string): void =>
     follower.copies.putAll(pack([{ partition: partitionOf(key), changes: leader.write(key, value) }]));
@@ -67,7 +67,7 @@ test('a caught-up follower reads no record for an append, and still counts right
   assert.equal(follower.count(), 3);
 });
 
-test('a batch that is written in the middle of a command takes nothing away from what the command wrote', async () => {
+test('a log commit in the middle of a command loses none of the changes captured for replication', async () => {
   const { copies, parts } = await new CopiesWorld().open();
   const write = (key: string): void => {
     const bytes = asciiBytes(key);
@@ -81,7 +81,7 @@ test('a batch that is written in the middle of a command takes nothing away from
   assert.deepEqual(keysIn(changesIn(copies.written() ?? assert.fail())), ['a', 'b']);
 });
 
-test('the leader is right, also where its record is the older one', async () => {
+test("a record from the leader overwrites a follower's record, even a newer one", async () => {
   const [leader, follower] = [await new CopiesWorld(1).open(), await new CopiesWorld(2).open()];
   const older = leader.write('k', 'older');
   await follower.scheduler.runFor(1000);
@@ -92,7 +92,7 @@ test('the leader is right, also where its record is the older one', async () => 
   assert.equal(follower.count(), 1);
 });
 
-test('a key that the leader does not have is gone, and no version of it comes back from a table', async () => {
+test('a key that the leader lacks is removed from the follower, also across a flush and restart', async () => {
   const follower = await new CopiesWorld(2).open();
   follower.write('k', 'older');
   await follower.flush();
@@ -117,7 +117,7 @@ test('a key that the leader does not have is gone, and no version of it comes ba
   assert.equal(follower.value('k'), 'again');
 });
 
-test('pages of many ranges replace what is within them, and nothing between them', async () => {
+test("a paged copy of selected key ranges replaces the follower's records only inside those ranges", async () => {
   const [leader, follower] = [await new CopiesWorld(1).open(), await new CopiesWorld(2).open()];
   const partition = partitionOf('k0');
   const keys = Array.from({ length: 3000 }, (_, i) => `k${i}`).filter((key) => partitionOf(key) === partition);
@@ -144,7 +144,7 @@ test('pages of many ranges replace what is within them, and nothing between them
   );
 });
 
-test('pages bring all buckets of a partition, and take away what is not in them', async () => {
+test('a paged copy of a partition covers all databases, and deletes keys that the leader lacks', async () => {
   const [leader, follower] = [await new CopiesWorld(1).open(), await new CopiesWorld(2).open()];
   const partition = partitionOf('k0');
   const value = 'v'.repeat(12_000);

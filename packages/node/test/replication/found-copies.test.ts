@@ -73,7 +73,7 @@ class Follower {
   }
 }
 
-test('a copy goes as far as its stream did, and knows what was not committed', async () => {
+test('after a restart, a replica recovers its last append, its commit position and its uncommitted keys', async () => {
   const follower = await new Follower().join();
   for (let number = 2; number <= 9; number += 1) await follower.take(number, number - 2);
   const world = await follower.world.restart('dropped', SMALL);
@@ -83,7 +83,7 @@ test('a copy goes as far as its stream did, and knows what was not committed', a
   assert.equal(world.copies.found(1 - PARTITION), undefined);
 });
 
-test('what a crash takes back is no part of the position', async () => {
+test('an append lost in a crash is not included in the recovered log position', async () => {
   const follower = await new Follower().join();
   for (let number = 2; number <= 5; number += 1) await follower.take(number, number - 1);
   const { copies } = follower.world;
@@ -93,7 +93,7 @@ test('what a crash takes back is no part of the position', async () => {
   assert.deepEqual(world.copies.found(PARTITION)?.mark.copy.at, at(5));
 });
 
-test('the keys that are not committed stay known when all of them stand in tables, over starts, too', async () => {
+test('uncommitted keys are still recovered after flushes and repeated restarts', async () => {
   const follower = await new Follower().join();
   for (let number = 2; number <= 100; number += 1) await follower.take(number, Math.min(number - 1, 60));
   await follower.world.flush();
@@ -113,7 +113,7 @@ test('the keys that are not committed stay known when all of them stand in table
   }
 });
 
-test('a full disk takes changes and their mark back together', async () => {
+test("a full disk rolls back an append's changes together with its log position", async () => {
   const follower = await new Follower().join();
   const { world } = follower;
   for (let number = 2; number <= 5; number += 1) await follower.take(number, number);
@@ -127,7 +127,7 @@ test('a full disk takes changes and their mark back together', async () => {
   assert.equal(world.count(), 4);
 });
 
-test('a directory with marks, hints and archived keys is in order', async () => {
+test('fsck accepts a directory with replication state, hints and archived uncommitted keys', async () => {
   const follower = await new Follower().join();
   const { world } = follower;
   world.copies.keepHint({
@@ -150,7 +150,7 @@ test('a directory with marks, hints and archived keys is in order', async () => 
   check();
 });
 
-test('a flush frees the log under a tail, and its archived keys go when they are committed', async () => {
+test('a flush truncates the log despite uncommitted changes, whose keys stay archived until they commit', async () => {
   const follower = await new Follower().join();
   const { world } = follower;
   for (let number = 2; number <= 100; number += 1) await follower.take(number, 10);
@@ -167,7 +167,7 @@ test('a flush frees the log under a tail, and its archived keys go when they are
   assert.deepEqual(keysOf(await world.restart('dropped', SMALL)), []);
 });
 
-test('a tail that is never committed does not make the log outgrow its limit', async () => {
+test('changes that are never committed do not make the commit log exceed its size limit', async () => {
   const options = { ...SMALL, engine: { ...SMALL.engine, logBytes: 8000 } };
   const follower = await new Follower().join(options);
   const { world } = follower;
@@ -181,7 +181,7 @@ test('a tail that is never committed does not make the log outgrow its limit', a
   assert.deepEqual(keysOf(await world.restart('dropped', options)), [KEYS[4], KEYS[5]]);
 });
 
-test('a crash at any point of the archiving loses no key of the tail', async () => {
+test('a crash at any point while uncommitted keys are archived loses none of them', async () => {
   for (let operation = 1, isOver = false; !isOver; operation += 1) {
     const follower = await new Follower().join();
     const { world } = follower;
@@ -200,7 +200,7 @@ test('a crash at any point of the archiving loses no key of the tail', async () 
   }
 });
 
-test('the log stays where a full disk refuses the archive', async () => {
+test('no uncommitted key is lost when the disk fills up while the keys are archived', async () => {
   const follower = await new Follower().join();
   const { world } = follower;
   for (let number = 2; number <= 60; number += 1) await follower.take(number, 3);
@@ -216,7 +216,7 @@ test('the log stays where a full disk refuses the archive', async () => {
   }
 });
 
-test('a flush does not write the marks of a refused batch', async () => {
+test('a flush does not persist the log position of a batch that was rolled back', async () => {
   const follower = await new Follower().join();
   const { world } = follower;
   for (let number = 2; number <= 5; number += 1) await follower.take(number, number);
@@ -227,7 +227,7 @@ test('a flush does not write the marks of a refused batch', async () => {
   assert.deepEqual((await world.restart('dropped', SMALL)).copies.found(PARTITION)?.mark.copy.at, at(5));
 });
 
-test('a tail is not taken for complete when a segment was damaged before it was archived', async () => {
+test('a replica is recovered as empty if a log segment with its uncommitted keys was damaged', async () => {
   const follower = await new Follower().join();
   const { world } = follower;
   for (let number = 2; number <= 60; number += 1) await follower.take(number, 3);
@@ -236,7 +236,7 @@ test('a tail is not taken for complete when a segment was damaged before it was 
   assert.equal((await world.restart('dropped', SMALL)).copies.found(PARTITION)?.mark.copy.state, 'empty');
 });
 
-test('a command that writes nothing does not hold the log', async () => {
+test('a command that writes nothing does not prevent log truncation', async () => {
   const world = await new CopiesWorld(1).open(SMALL);
   const own = streamOf(1, 1, 1);
   world.copies.markPartition(PARTITION, following(own, at(1), at(1)));
@@ -252,7 +252,7 @@ test('a command that writes nothing does not hold the log', async () => {
   assert.equal(keptLog.firstKept(log.end.number), log.end.number);
 });
 
-test('hints are found until they are forgotten', async () => {
+test('stored hints survive a restart unless they were removed, and do not count as keys', async () => {
   const [world, other] = [await new CopiesWorld().open(), await new CopiesWorld(2).open()];
   const hints = [1, 2, 3].map((count) => ({
     id: { node: 1, boot: 1, count },
@@ -273,7 +273,7 @@ test('hints are found until they are forgotten', async () => {
   assert.equal(world.count(), 0, 'no client sees them');
 });
 
-test('a partition that is held no more leaves the tables, and one that comes back stays', async () => {
+test("a dropped partition's records are deleted, unless the partition moves back first", async () => {
   const world = await new CopiesWorld().open();
   const other = await new CopiesWorld(2).open();
   const mark = following(undefined, at(1), at(1));
@@ -296,7 +296,7 @@ test('a partition that is held no more leaves the tables, and one that comes bac
   assert.equal(world.count(), 1);
 });
 
-test('a drop that a crash ended goes on with the next start', async () => {
+test('the deletion of a dropped partition resumes after a crash', async () => {
   const world = await new CopiesWorld().open();
   world.copies.markPartition(PARTITION, following(undefined, at(1), at(1)));
   world.write('k0', 'v');

@@ -9,7 +9,7 @@ function sequences(length: number): LifecycleEvent[][] {
   return length === 0 ? [[]] : sequences(length - 1).flatMap((head) => EVENTS.map((event) => [...head, event]));
 }
 
-test('only a restart between begin and close undoes a rollback, and close is final', () => {
+test('after a log rollback, replication recovers only by a restart between begin and close', () => {
   for (const events of sequences(6)) {
     const lifecycle = new Lifecycle();
     let [hasBegun, isClosed, matchesDisk] = [false, false, true];

@@ -19,7 +19,7 @@ function openFixture(folder: string): Promise<CopiesWorld> {
   return world.open();
 }
 
-test('an uncommitted change whose log segment is gone is found by its archived key', async () => {
+test('format 1: an uncommitted change whose log segment was removed is recovered from the key archive', async () => {
   const { copies, disk } = await openFixture('leader-marks-1-archive');
   assert.ok(!disk.list('').includes('log-0000000001'));
   const found = copies.found(partitionOf('k0'));
@@ -27,14 +27,14 @@ test('an uncommitted change whose log segment is gone is found by its archived k
   assert.ok(Buffer.from(found?.backlog[0]?.changes ?? []).includes('tail'));
 });
 
-test('a history is read from the bookmarks in the log', async () => {
+test('format 1: the change history is recovered from the position bookmarks in the commit log', async () => {
   const { copies } = await openFixture('leader-marks-1-bookmarks');
   const history = copies.found(partitionOf('k0'))?.history;
   assert.deepEqual([history?.since, history?.entries.map(({ upTo }) => upTo)], [at(1), [at(300)]]);
   assert.ok(Buffer.from(history?.entries[0]?.keys ?? []).includes('k0'));
 });
 
-test('a follower with a tail, a damaged copy and a hint are found as they were written', async () => {
+test("format 1: uncommitted changes, a damaged replica's state and a hint are read as they were written", async () => {
   const { copies } = await openFixture('leader-marks-1');
   const partition = partitionOf('k0');
   assert.deepEqual(copies.found(partition)?.mark, {

@@ -73,7 +73,7 @@ function plain(message: object): unknown {
   );
 }
 
-test('commands and results come back as they were', () => {
+test('forwarded commands and results survive an encoding round trip', () => {
   fc.assert(
     fc.property(number, number, commands, (life, sentMs, list) => {
       const message = { type: 'commands', life, sentMs, commands: list } as const;
@@ -90,14 +90,14 @@ test('commands and results come back as they were', () => {
   );
 });
 
-test('a command cannot follow one that is not in its message', () => {
+test('decoding rejects a pipelined command whose predecessor is not in the same message', () => {
   const [first] = fc.sample(commands, { seed: 3, numRuns: 4 }).flat();
   const list = [{ ...(first ?? assert.fail()), gap: 1 }];
   const encoded = encodeCommands({ type: 'commands', life: 3, sentMs: 4, commands: list });
   assert.throws(() => decodeCommandMessage(encoded), /not in the message/);
 });
 
-test('bytes that are no message are refused before anything is made for what they claim', () => {
+test('decoding rejects truncated input, trailing bytes, an unknown version and an impossible count', () => {
   const some = fc.sample(commands, { seed: 3, numRuns: 4 }).flat();
   const whole = encodeCommands({ type: 'commands', life: 3, sentMs: 4, commands: some });
   for (let length = 0; length < whole.length; length += 1) {

@@ -90,7 +90,7 @@ function world(): World {
 const bodies = (commands: readonly { body: Uint8Array }[]): string[] =>
   commands.map(({ body }) => new TextDecoder().decode(body));
 
-test('commands wait for a leader, and then go in order', () => {
+test('commands wait until a leader is known, and are then sent in arrival order', () => {
   const ring = world();
   ring.ask('a');
   ring.ask('b');
@@ -102,7 +102,7 @@ test('commands wait for a leader, and then go in order', () => {
   assert.deepEqual(bodies(ring.here), ['a', 'b', 'c']);
 });
 
-test('what another node had, and did not answer, is sent again under the same name', () => {
+test('a command that a lost leader did not answer is retried on the next with the same request id', () => {
   const ring = world();
   ring.leader = 2;
   ring.ask('a');
@@ -131,7 +131,7 @@ test('what another node had, and did not answer, is sent again under the same na
   assert.deepEqual(ring.ends, ['b answered', 'a done']);
 });
 
-test('a command larger than what may travel is refused, and none goes anywhere', () => {
+test('a command above the size limit is rejected without being sent', () => {
   const ring = world();
   ring.leader = 2;
   const body = new Uint8Array(LEADER_LIMITS.changesBytes + 1);
@@ -141,7 +141,7 @@ test('a command larger than what may travel is refused, and none goes anywhere',
   assert.deepEqual([ring.ends, ring.sent, ring.commands.open], [['batch-too-large'], [], 0]);
 });
 
-test('a leader that has stopped says where the next one is', () => {
+test('a command is redirected to the new leader that the former leader names', () => {
   const ring = world();
   ring.leader = 2;
   ring.ask('a');
@@ -152,7 +152,7 @@ test('a leader that has stopped says where the next one is', () => {
   assert.equal(ring.commands.open, 0);
 });
 
-test('a deadline ends everything: unknown only where a leader may have had a write', async () => {
+test('at its deadline, a write that was sent has an unknown outcome, and other commands are unavailable', async () => {
   const ring = world();
   ring.ask('held');
   await ring.scheduler.settle(new Promise<void>((resolve) => void ring.clock.setTimer(1100, resolve)));
@@ -174,7 +174,7 @@ test('a deadline ends everything: unknown only where a leader may have had a wri
   assert.deepEqual(ring.counts.routes.write, { here: 0, forwarded: 1, 'for-peer': 0 });
 });
 
-test('each request ends at its own deadline, in whatever order the deadlines were set', async () => {
+test('each request times out at its own deadline, whatever the order in which the deadlines were set', async () => {
   const ring = world();
   const pass = (ms: number): Promise<void> =>
     ring.scheduler.settle(new Promise<void>((resolve) => void ring.clock.setTimer(ms, resolve)));
@@ -191,7 +191,7 @@ test('each request ends at its own deadline, in whatever order the deadlines wer
   assert.deepEqual([ring.ends, ring.commands.open], [['900 unknown'], 0]);
 });
 
-test('the answer to an earlier attempt does not end a command that is on its way again', () => {
+test('the result of an earlier attempt is ignored once a command has been retried', () => {
   const ring = world();
   ring.leader = 2;
   ring.ask('a');
@@ -203,7 +203,7 @@ test('the answer to an earlier attempt does not end a command that is on its way
   assert.deepEqual(ring.ends, ['a answered']);
 });
 
-test('a command at a silent leader goes to the next one as soon as that is known', () => {
+test('a command sent to an unresponsive leader is retried as soon as a new leader is known', () => {
   const ring = world();
   ring.leader = 2;
   ring.ask('a');
@@ -217,7 +217,7 @@ test('a command at a silent leader goes to the next one as soon as that is known
   );
 });
 
-test('a long turn of a replica extends the deadline of a command only once', async () => {
+test("repeated busy notices from a replica extend a command's deadline only once", async () => {
   const ring = world();
   ring.leader = 2;
   ring.ask('a', true, 1000);

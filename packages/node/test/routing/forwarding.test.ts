@@ -70,14 +70,14 @@ class World {
   }
 }
 
-test('the commands of a turn leave in one message for each peer', () => {
+test('the commands of one event-loop turn are sent in one message per peer', () => {
   const world = new World();
   for (const to of [2, 3, 2, 3, 2]) world.ask(to, 1);
   assert.deepEqual(world.endTurn(), ['2 commands 1,3,5', '3 commands 2,4']);
   assert.deepEqual(world.endTurn(), []);
 });
 
-test('a command does not wait for earlier ones to be answered', () => {
+test('a command is forwarded without waiting for the results of earlier ones', () => {
   const world = new World();
   world.ask(2, 4);
   world.endTurn();
@@ -91,7 +91,7 @@ test('large commands are divided among messages, in order', () => {
   assert.deepEqual(world.endTurn(), ['2 commands 1,2', '2 commands 3,4', '2 commands 5']);
 });
 
-test('without room on the connection, commands are given back and results wait', async () => {
+test('when the send queue is full, commands are reported as unsent and results are retried', async () => {
   const world = new World();
   world.hasRoom = false;
   world.ask(2, 2);
@@ -104,7 +104,7 @@ test('without room on the connection, commands are given back and results wait',
   assert.deepEqual(world.sent, ['2 results 8,9']);
 });
 
-test('nothing that waited for a connection is sent on the next one', () => {
+test('commands and results queued for a connection are discarded when it closes', () => {
   const world = new World();
   world.ask(2, 1);
   world.answer(2, 8);

@@ -9,7 +9,7 @@ function pass(silence: Silence, fromMs: number, ms: number): number {
   return fromMs + ms;
 }
 
-test('a node that says nothing for a quarter of a second is silent', () => {
+test('a leader times out after 250 ms without a message, and any message resets the timeout', () => {
   const silence = new Silence();
   const nowMs = pass(silence, 0, 1000);
   const sinceMs = silence.awakeMs;
@@ -21,7 +21,7 @@ test('a node that says nothing for a quarter of a second is silent', () => {
   assert.equal(silence.isSilent(2, sinceMs), false, 'it spoke');
 });
 
-test('time in which this node stood still does not count', () => {
+test('a stall of the local node does not count towards the leader timeout', () => {
   const silence = new Silence();
   pass(silence, 0, 100);
   const sinceMs = silence.awakeMs;
@@ -29,7 +29,7 @@ test('time in which this node stood still does not count', () => {
   assert.equal(silence.isSilent(2, sinceMs), false);
 });
 
-test('where answers take long the limit is longer, for a while', () => {
+test('slow replies raise the leader timeout up to 2 s, and it then decays back to 250 ms', () => {
   const silence = new Silence();
   let nowMs = pass(silence, 0, 400);
   silence.answered(0);

@@ -8,7 +8,7 @@ import { Cursors, END, firstCursor, lastPositionOf, PLACES } from '../../src/sca
 
 const position = fc.oneof(fc.integer({ min: 0, max: 0xffffffff }), fc.constantFrom(0, 1, 0xfffffffe, 0xffffffff));
 
-test('the cursor of a key is a safe integer among those of its position', () => {
+test("a key's scan cursor is a safe integer within the cursor range of its ring position", () => {
   fc.assert(
     fc.property(position, fc.uint8Array(), (at, bytes) => {
       const key = new EngineKey().aim(0, bytes, 0, bytes.length);
@@ -20,7 +20,7 @@ test('the cursor of a key is a safe integer among those of its position', () => 
   assert.equal(firstCursor(2 ** 32), END);
 });
 
-test('the last position of a partition is in it, and the one behind it is not', () => {
+test('lastPositionOf returns the last ring position of a partition', () => {
   fc.assert(
     fc.property(position, fc.integer({ min: 0, max: 14 }), (at, bits) => {
       const last = lastPositionOf(at, bits);
@@ -32,7 +32,7 @@ test('the last position of a partition is in it, and the one behind it is not', 
   );
 });
 
-test('a key has one place on every node of a cluster, and another one elsewhere; places are shared evenly', () => {
+test('the low bits of a scan cursor depend on the key and cluster id, and are evenly distributed', () => {
   const [one, same, other] = [new Cursors('cluster'), new Cursors('cluster'), new Cursors('another')];
   const key = new Uint8Array(9);
   const counts = new Uint32Array(16);

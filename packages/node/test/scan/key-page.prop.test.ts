@@ -8,7 +8,7 @@ import { KeyPage } from '../../src/scan/key-page.ts';
 /** Cursors often come from a small range, so that several keys share one. */
 const cursors = fc.array(fc.oneof(fc.nat(30), fc.nat()), { maxLength: 200, size: 'max' });
 
-test('a page has exactly the keys below its end, and exceeds its size only for keys of one cursor', () => {
+test('a scan page has exactly the keys below its next cursor, and is oversized only if they share a cursor', () => {
   fc.assert(
     fc.property(cursors, fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 400 }), (all, keys, bytes) => {
       const entries = all.map((cursor, n) => ({ cursor, key: Buffer.from(`key ${n}`) }));
@@ -30,7 +30,7 @@ test('a page has exactly the keys below its end, and exceeds its size only for k
   );
 });
 
-test('at most two pages of a large tag are held', () => {
+test('a scan page holds at most twice its key limit while it is being collected', () => {
   const page = new KeyPage(10, 1 << 20);
   for (let cursor = 5000; cursor > 0; cursor -= 1) {
     page.add(cursor, Buffer.from(`${cursor}`));

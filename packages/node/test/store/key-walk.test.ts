@@ -53,7 +53,7 @@ async function filled(inTables: boolean): Promise<{ world: NodeWorld; keys: stri
 }
 
 for (const inTables of [false, true]) {
-  test(`pages of any size show every key once, from ${inTables ? 'tables' : 'memory'}`, async () => {
+  test(`a scan of keys in ${inTables ? 'tables' : 'memory'} returns each key once, at any page size`, async () => {
     const { world, keys } = await filled(inTables);
     for (const most of [1, 2, 10, 99, 100, 10_000, Infinity]) {
       const { keys: shown, largest } = await walkAll(world, most);
@@ -63,7 +63,7 @@ for (const inTables of [false, true]) {
   });
 }
 
-test('a key that stays is shown once, whatever comes and goes between the pages', async () => {
+test('a key that exists throughout a scan is returned once, despite writes and deletes between pages', async () => {
   const { world, keys } = await filled(true);
   const random = new SimRandom(5);
   const stay = keys.filter((_, at) => at % 3 !== 0);
@@ -83,7 +83,7 @@ for (const [where, prefix] of [
   ['across the ring', 'key '],
   ['inside one hash tag', '{tag}'],
 ] as const) {
-  test(`a page of nothing but deleted keys ends at their own limit, ${where}`, async () => {
+  test(`a scan page of only deleted keys ends after MAX_DEAD_RECORDS, ${where}`, async () => {
     const world = new NodeWorld(7);
     await world.open();
     const pageAfterDeleting = async (from: number, to: number): Promise<KeyWalkEnd> => {
@@ -102,7 +102,7 @@ for (const [where, prefix] of [
   });
 }
 
-test('a visit that wants no more ends the page behind its key', async () => {
+test('a scan page ends right after the key for which the visitor returns true', async () => {
   const { world } = await filled(false);
   let shown = 0;
   const page = world.node.keys(0, { from: 0, to: LAST_POSITION, most: Infinity }, () => (shown += 1) === 3);

@@ -39,7 +39,7 @@ function numbersIn(world: NodeWorld): number[] {
   });
 }
 
-test('a queue logs little more than its elements, rarely moves a page, and is recovered from the patches', async () => {
+test('a list used as a queue is logged as small patches, uses little memtable space, and is recovered', async () => {
   const world = new NodeWorld();
   const { engine } = await world.open();
   const [length, cycles] = [200, 1000];
@@ -59,7 +59,7 @@ test('a queue logs little more than its elements, rarely moves a page, and is re
   );
 });
 
-test('a head is logged whole once in each memtable, and after a restart starts a new interval', async () => {
+test("a collection's head is logged whole on its first change after a flush or restart, then as patches", async () => {
   const world = new NodeWorld();
   await world.open();
   for (let number = 0; number < 10; number += 1) push(world, number);
@@ -74,7 +74,7 @@ test('a head is logged whole once in each memtable, and after a restart starts a
   assert.deepEqual([vector.length, vector[1]?.upto, siblings[0]?.firstStamp], [2, lastStamp, lastStamp]);
 });
 
-test('a string that replaces a patched head is stored and flushed like any other', async () => {
+test('a string that overwrites a patched collection survives a flush and a restart', async () => {
   const world = new NodeWorld();
   await world.open();
   for (let number = 0; number < 3; number += 1) push(world, number);

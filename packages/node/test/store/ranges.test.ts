@@ -19,7 +19,7 @@ async function filled(): Promise<{ world: NodeWorld; node: TorcNode }> {
   return { world, node };
 }
 
-test('a bucket is deleted like keys are: counted and durable', async () => {
+test('FLUSHDB durably deletes all keys of one database, and leaves other databases unchanged', async () => {
   const { world, node } = await filled();
   assert.ok(await world.scheduler.settle(node.flushDatabases([1], undefined)));
   assert.equal(node.figures().keysByDb.get(0), 120, 'another bucket');
@@ -30,7 +30,7 @@ test('a bucket is deleted like keys are: counted and durable', async () => {
   assert.equal(again.figures().keysByDb.get(0), 0);
 });
 
-test('an explanation names every place that was asked, and what it said', async () => {
+test('explaining a read lists each memtable, table and block consulted, with its result', async () => {
   const { world } = await filled();
   // After a restart no table data is cached, and unflushed writes are back in the memtable.
   const node = await world.restart('dropped');

@@ -46,14 +46,14 @@ async function filled(): Promise<{ world: NodeWorld; keys: Uint8Array[] }> {
   return { world, keys: inScanOrder(names) };
 }
 
-test('pages of any size, also ones that end inside one large tag, show every key once and in order', async () => {
+test('a scan returns each key once and in order at any page size, even inside one large hash tag', async () => {
   const { world, keys } = await filled();
   for (const limit of [1, 2, 7, 59, 60, 61, keys.length - 1, keys.length, 1000]) {
     assert.deepEqual(await scanAll(world, limit), keys, `pages of ${limit}`);
   }
 });
 
-test('deleted and expired keys and those of other buckets are left out', async () => {
+test('a scan omits deleted keys, expired keys and the keys of other databases', async () => {
   const { world, keys } = await filled();
   const random = new SimRandom(3);
   const live: Uint8Array[] = [];
@@ -68,7 +68,7 @@ test('deleted and expired keys and those of other buckets are left out', async (
   for (const limit of [1, 5, 1000]) assert.deepEqual(await scanAll(world, limit), live);
 });
 
-test('keys that stay are shown once, whatever is written and deleted between two pages', async () => {
+test('keys that exist throughout a scan are returned once, despite writes and deletes between pages', async () => {
   const { world, keys } = await filled();
   const random = new SimRandom(4);
   const stay = keys.filter((_, at) => at % 2 === 0);
@@ -84,7 +84,7 @@ test('keys that stay are shown once, whatever is written and deleted between two
   for (const key of stay) assert.ok(texts.includes(key.join()));
 });
 
-test('a scan goes on where it stood after its last key was deleted, and after a restart', async () => {
+test('a scan resumes at the right key after its last key was deleted and the node restarted', async () => {
   const { world, keys } = await filled();
   const first: Uint8Array[] = [];
   const page = scanValues(world.node, 0, undefined, 30, (bytes, start, end) => first.push(bytes.slice(start, end)));
@@ -99,7 +99,7 @@ test('a scan goes on where it stood after its last key was deleted, and after a 
   assert.deepEqual(rest, keys.slice(30));
 });
 
-test('an empty bucket is at its end at once', async () => {
+test('a scan of an empty database ends with no keys', async () => {
   const world = new NodeWorld();
   await world.open();
   assert.deepEqual(await scanAll(world, 10), []);
@@ -134,7 +134,7 @@ async function filledTables(options: NodeOptions, cruelty: number): Promise<{ wo
   return { world, keys: inScanOrder([...live].map((key) => asBytes(`{${key % 3}}${key}`))) };
 }
 
-test('keys in tables, in blocks that are read on the pool, in the memtable: in order, each once', async () => {
+test('a scan merges tables and the memtable in order and without duplicates, also with async reads', async () => {
   const small = { ...OPTIONS, engine: { ...OPTIONS.engine, blockBytes: 512, tableBytes: 4096 } };
   for (const options of [small, { ...small, engine: { ...small.engine, tierRuns: 1, upperShare: 0 } }]) {
     for (const cruelty of [0, 1]) {
@@ -149,7 +149,7 @@ test('keys in tables, in blocks that are read on the pool, in the memtable: in o
   }
 });
 
-test('a page shows one moment: what is written while it waits for the disk is not in it', async () => {
+test('a scan page omits a key that is written while the page waits for the disk', async () => {
   const { world, keys } = await filledTables(OPTIONS, 1);
   const shown: Uint8Array[] = [];
   const page = scanValues(world.node, 0, undefined, 1000, (bytes, start, end) => shown.push(bytes.slice(start, end)));

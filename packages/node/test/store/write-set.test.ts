@@ -18,7 +18,7 @@ function writeAll(world: NodeWorld, value: string): void {
   });
 }
 
-test('after a power cut there are all or none, whatever is lost', async () => {
+test('after a power failure, either all writes of a transaction survive or none', async () => {
   let all = 0;
   let none = 0;
   for (const mode of LOSS_MODES) {
@@ -44,7 +44,7 @@ test('after a power cut there are all or none, whatever is lost', async () => {
   assert.ok(all > 0 && none > 0, 'both were seen');
 });
 
-test('a node whose disk is full refuses before the first write', async () => {
+test('on a full disk, a transaction is rejected without writing any key', async () => {
   const world = new NodeWorld();
   await world.open();
   for (const key of KEYS) world.write(key, 'old');
@@ -59,7 +59,7 @@ test('a node whose disk is full refuses before the first write', async () => {
   assert.equal(world.remove(KEYS[0] as string), true);
 });
 
-test('a refused write drops the earlier ones', async () => {
+test('a rejected write discards the earlier writes of its transaction', async () => {
   const world = new NodeWorld();
   const { keyspace, limits } = await world.open();
   const work = (): void => {
@@ -72,7 +72,7 @@ test('a refused write drops the earlier ones', async () => {
   assert.equal(world.node.engine.openBytes, 0);
 });
 
-test('a key that is written many times is logged once', async () => {
+test('a key written many times in one transaction is logged once', async () => {
   const world = new NodeWorld();
   const { keyspace, engine } = await world.open();
   const before = engine.publishedRecords;
@@ -83,7 +83,7 @@ test('a key that is written many times is logged once', async () => {
   assert.equal(world.value('k'), 'value 99');
 });
 
-test('a write set leaves what direct writes leave, without those of failed commands', async (t) => {
+test('a transaction gives the same records as direct writes, and discards the writes of failed commands', async (t) => {
   const options = { ...OPTIONS, buckets: OPTIONS.buckets.map((one) => ({ ...one, conflict: 'siblings' as const })) };
   const keys = ['a', 'b', 'c'];
   const failure = new Error('the command fails');
@@ -133,7 +133,7 @@ test('a write set leaves what direct writes leave, without those of failed comma
   assert.ok(siblingsSeen > 0);
 });
 
-test('every write gives a key another stamp, a delete too, and a read none', async () => {
+test("every write or delete changes a key's timestamp, and a read does not", async () => {
   const world = new NodeWorld();
   await world.open();
   const key = Buffer.from('k');

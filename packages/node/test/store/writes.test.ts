@@ -35,13 +35,13 @@ function values(world: NodeWorld, key: string): string[] {
   return (world.record(key)?.siblings ?? []).map(({ value }) => String.fromCharCode(...value)).sort();
 }
 
-test('blind writes replace each other', async () => {
+test('a write without a causal context replaces the previous value', async () => {
   const world = await opened();
   for (const value of ['1', '2', '3']) world.write('a', value);
   assert.deepEqual(values(world, 'a'), ['3']);
 });
 
-test('a write with a context supersedes what it saw and leaves what it did not', async () => {
+test('a write with a causal context replaces the versions in that context, and keeps the others', async () => {
   const world = await opened();
   world.write('a', 'seen');
   const context = world.record('a')?.vector ?? [];
@@ -53,14 +53,14 @@ test('a write with a context supersedes what it saw and leaves what it did not',
   assert.deepEqual(values(world, 'a'), ['all']);
 });
 
-test('siblings that no other replica could be brought are refused', () => {
+test('a record whose siblings exceed the peer message size limit is rejected', () => {
   const record = { vector: [], siblings: [] };
   requireFewSiblings(record, PEER_LIMITS.recordBytes, 100);
   const tooLarge = (): void => requireFewSiblings(record, PEER_LIMITS.recordBytes + 1, 100);
   assert.throws(tooLarge, { name: 'Refusal', code: 'too-many-siblings' });
 });
 
-test('siblings survive a restart, with their clock', async () => {
+test('siblings and their version vector survive a restart', async () => {
   const world = await opened();
   for (const value of ['1', '2', '3']) world.write('a', value, { context: [] });
   const before = world.record('a');
@@ -69,7 +69,7 @@ test('siblings survive a restart, with their clock', async () => {
   assert.deepEqual(world.record('a'), before);
 });
 
-test('a client write that would leave more than 100 siblings is refused; reading, merging and writing back goes on', async () => {
+test('a write that would exceed 100 siblings is rejected, and a write that merges them is accepted', async () => {
   const world = await opened();
   for (let n = 1; n <= 100; n += 1) world.write('a', String(n), { context: [] });
   await refusesNothingWritten(world, 'too-many-siblings', () => world.write('a', '101', { context: [] }));
@@ -78,7 +78,7 @@ test('a client write that would leave more than 100 siblings is refused; reading
   assert.deepEqual(values(world, 'a'), ['merged']);
 });
 
-test('keys up to 64 KiB are taken, the empty one too, and one byte more is refused with nothing written', async () => {
+test('keys of 0 to 64 KiB are accepted, and a longer key is rejected with nothing written', async () => {
   const world = await opened();
   const keys = ['', 'a', new Uint8Array(64 * 1024).fill(7), Uint8Array.of(0), Uint8Array.of(0xff, 0xfe), '__proto__'];
   keys.forEach((key, at) => world.write(key, `value ${at}`));
@@ -87,7 +87,7 @@ test('keys up to 64 KiB are taken, the empty one too, and one byte more is refus
   keys.forEach((key, at) => assert.equal(world.value(key), `value ${at}`));
 });
 
-test('values up to the limit are taken, empty ones too, and one byte more is refused with nothing written', async () => {
+test('values up to the size limit are accepted, and a longer one is rejected with nothing written', async () => {
   const world = await opened({ ...OPTIONS, limits: { ...OPTIONS.limits, valueBytes: 5000 } });
   world.write('empty', '');
   world.write('largest', 'x'.repeat(5000));
@@ -111,7 +111,7 @@ test('a delete of a key that is absent, deleted or expired writes nothing', asyn
   assert.deepEqual([world.disk.operations, world.node.engine.openBatch], [operations, openBatch]);
 });
 
-test('a read that sees a write that is not durable says which batch it waits for', async () => {
+test('a read of a write that is not yet durable reports the log batch to wait for', async () => {
   for (const cruelty of [0, 1]) {
     const world = await opened(OPTIONS, cruelty);
     world.disk.faults.set({ laterMs: [10, 10] });
@@ -128,7 +128,7 @@ test('a read that sees a write that is not durable says which batch it waits for
   }
 });
 
-test('absence waits, too: after a delete that is not durable a read and a second delete say so', async () => {
+test('after an unsynced delete, a read or a second delete reports the log batch to wait for', async () => {
   const world = await opened();
   world.write('a', 'v');
   await world.turn();
@@ -156,7 +156,7 @@ function setIf(world: NodeWorld, key: string, wanted: 'absent' | 'present', valu
   return world.node.keyspace.update(0, bytes, 0, bytes.length, change, new ReadView());
 }
 
-test('of many conditional writes to an absent key in one turn exactly one wins, and all later ones see it', async () => {
+test('of many set-if-absent writes to one key in one turn, only the first succeeds', async () => {
   const world = await opened();
   const won = Array.from({ length: 20 }, (_, n) => setIf(world, 'a', 'absent', `writer ${n}`));
   assert.deepEqual(
@@ -170,7 +170,7 @@ test('of many conditional writes to an absent key in one turn exactly one wins, 
   assert.equal(world.value('a'), 'writer 0');
 });
 
-test('a condition looks at what answers: deleted and expired keys are absent', async () => {
+test('a conditional write treats deleted and expired keys as absent', async () => {
   const world = await opened();
   assert.equal(setIf(world, 'a', 'present', 'x'), false);
   assert.equal(world.record('a'), undefined, 'a condition that does not hold writes nothing');
@@ -186,7 +186,7 @@ test('a condition looks at what answers: deleted and expired keys are absent', a
   assert.equal(world.value('a'), 'again');
 });
 
-test('a command on a key that lies on the disk asks for it first and has done nothing; when it is loaded it goes on from there', async () => {
+test('an operation on an uncached key throws NEEDS_LOAD without effect, and succeeds after a load', async () => {
   const world = await opened(OPTIONS, 1);
   for (const value of ['1', '2']) world.write('a', value, { context: [] });
   world.write('b', 'v');

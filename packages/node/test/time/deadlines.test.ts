@@ -36,7 +36,7 @@ function setting(): { clock: SimClock; deadlines: Deadlines; pass: (ms: number) 
   return { clock, deadlines: new Deadlines(clock), pass };
 }
 
-test('of many, each that is not taken back expires, not early and within a tick', async () => {
+test('each deadline that is not cancelled fires on time, at most one tick late', async () => {
   const { clock, deadlines, pass } = setting();
   const random = new SimRandom(7);
   const all = Array.from({ length: 500 }, () => ({
@@ -54,7 +54,7 @@ test('of many, each that is not taken back expires, not early and within a tick'
   }
 });
 
-test('one that expires may take back another of its tick, and set new ones', async () => {
+test("a deadline's callback may cancel another deadline of the same tick, and set new ones", async () => {
   const { clock, deadlines, pass } = setting();
   const now = (): number => clock.monotonicMs();
   const later = new Noted(now);
@@ -71,7 +71,7 @@ test('one that expires may take back another of its tick, and set new ones', asy
   assert.ok(later.expiredAtMs >= 50);
 });
 
-test('an earlier one is not held up by a later one, nor by one that was taken back twice', async () => {
+test('an earlier deadline fires on time when set after a later one, and cancelling twice is harmless', async () => {
   const { clock, deadlines, pass } = setting();
   const [late, early] = [new Noted(() => clock.monotonicMs()), new Noted(() => clock.monotonicMs())];
   deadlines.set(late, clock.monotonicMs() + 1000);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ExpiryClock } from '../../src/time/expiry-clock.ts';
 
-test('a pause between the readings of the two clocks does not put the time ahead', () => {
+test('a process pause between the wall and monotonic clock readings does not put the expiry clock ahead', () => {
   let [nowMs, pauseMs] = [0, 0];
   const read = (): number => {
     const readMs = nowMs;

@@ -21,7 +21,7 @@ import { NodeWorld, OPTIONS } from '../support/node-world.ts';
 
 const HOUR_MS = 3_600_000;
 
-test('stamps rise strictly across restarts, losses and a wall clock that jumps either way', async () => {
+test('timestamps increase strictly across crashes and wall clock jumps in both directions', async () => {
   for (let seed = 1; seed <= 10; seed += 1) {
     const world = new NodeWorld(seed);
     const random = new SimRandom(seed);
@@ -41,7 +41,7 @@ test('stamps rise strictly across restarts, losses and a wall clock that jumps e
   }
 });
 
-test('the ceiling is durable before any stamp at or below it is given', async () => {
+test('no timestamp is issued above the upper bound that is durable on disk', async () => {
   const world = new NodeWorld();
   await world.open();
   for (let n = 0; n < 40; n += 1) {
@@ -51,7 +51,7 @@ test('the ceiling is durable before any stamp at or below it is given', async ()
   }
 });
 
-test('while writes go on the ceiling rises with their own syncs: no turn waits for one of its own', async () => {
+test('under continuous writes, the stored timestamp bound is raised without extra log syncs', async () => {
   const world = new NodeWorld();
   await world.open();
   world.node.keyspace.prepare();
@@ -71,7 +71,7 @@ test('while writes go on the ceiling rises with their own syncs: no turn waits f
   assert.ok((await durableCeiling(world)) > ceiling);
 });
 
-test('after a pause longer than the ceiling is ahead it is raised before a command, not between its writes', async () => {
+test('after a long idle period, the stored timestamp bound is raised before a command, not during it', async () => {
   const world = new NodeWorld();
   await world.open();
   // The first command raises the persisted timestamp ceiling. The second finds the ceiling far enough ahead.
@@ -86,7 +86,7 @@ test('after a pause longer than the ceiling is ahead it is raised before a comma
   assert.equal(log.batches, before);
 });
 
-test('a ceiling that was not durable when the power went is not believed', async () => {
+test('a raised timestamp bound is synced before a timestamp above the old bound is issued', async () => {
   const world = new NodeWorld();
   await world.open();
   world.node.keyspace.prepare();
@@ -115,7 +115,7 @@ async function durableCeiling(world: NodeWorld): Promise<number> {
   return (await scheduler.settle(Engine.open(ports, OPTIONS.engine, listener))).state(STATE_STAMP_CEILING);
 }
 
-test('a stamp is above every stamp in its context and in the local record, however far ahead those are', async () => {
+test("a write's timestamp exceeds all timestamps in its causal context and in the stored record", async () => {
   const world = new NodeWorld();
   await world.open();
   const first = world.write('a', '1');
@@ -126,14 +126,14 @@ test('a stamp is above every stamp in its context and in the local record, howev
   assert.ok(world.write('b', '4') > second, 'what was given once is never given again, under any key');
 });
 
-test('sequential writes of one start extend one interval', async () => {
+test('successive writes within one boot extend one interval of the version vector', async () => {
   const world = new NodeWorld();
   await world.open();
   const stamps = ['1', '2', '3'].map((value) => world.write('a', value));
   assert.deepEqual(world.record('a')?.vector, [{ actor: 1, since: stamps[0], upto: stamps[2] }]);
 });
 
-test('the lineage floor rises at every start: a key written in two starts has two intervals, and the gap is not covered', async () => {
+test('after a restart, a write starts a new version vector interval that excludes a lost write', async () => {
   const world = new NodeWorld();
   await world.open();
   const first = world.write('a', 'kept');
@@ -154,7 +154,7 @@ test('the lineage floor rises at every start: a key written in two starts has tw
   );
 });
 
-test('a refused batch raises the floor too: what a peer was sent of it is never covered', async () => {
+test('after a log rollback, the version vector of the next write excludes the rolled-back write', async () => {
   const world = new NodeWorld();
   await world.open();
   const first = world.write('a', 'kept');
@@ -171,7 +171,7 @@ test('a refused batch raises the floor too: what a peer was sent of it is never 
   assert.ok(!covers(clock, { actor: 1, stamp: refused }));
 });
 
-test('the actor stays and the boot number rises with every start', async () => {
+test('a node keeps its numeric id across restarts, and its boot number increases by one each time', async () => {
   const world = new NodeWorld();
   const identities = [(await world.open()).identity];
   for (const mode of LOSS_MODES) identities.push((await world.restart(mode)).identity);
@@ -181,7 +181,7 @@ test('the actor stays and the boot number rises with every start', async () => {
   );
 });
 
-test('what a peer told is given to the disk again when that was full', () => {
+test('saving the bound on timestamps from peers is retried after a full disk', () => {
   const clock = new SimClock(new Scheduler(), { wallStartMs: 1_800_000_000_000 });
   const told: number[] = [];
   let isDurable = false;

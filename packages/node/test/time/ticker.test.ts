@@ -22,14 +22,14 @@ function started() {
   return { ticker, ticksUntil, work };
 }
 
-test('an idle ticker ticks only when it is polled, and reports its sleep', async () => {
+test('an idle ticker ticks only when it is polled, and reports how long it slept', async () => {
   const { ticker, ticksUntil } = started();
   assert.deepEqual(await ticksUntil(250), [[0, 0]]);
   ticker.poll();
   assert.deepEqual(await ticksUntil(500), [[250, 250]]);
 });
 
-test('after a wake it ticks for longer than a lease', async () => {
+test('a woken ticker keeps ticking for longer than a leader lease before it sleeps again', async () => {
   const { ticker, ticksUntil } = started();
   await ticksUntil(1000);
   ticker.wake();
@@ -55,7 +55,7 @@ test('a poll that finds work resumes the ticks until the work is done', async ()
   assert.deepEqual(await ticksUntil(2000), [[1260, 0]]);
 });
 
-test('a stopped ticker stays stopped', async () => {
+test('a stopped ticker does not tick after hurry() or poll()', async () => {
   const { ticker, ticksUntil } = started();
   await ticksUntil(250);
   ticker.stop();

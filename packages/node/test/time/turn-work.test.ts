@@ -20,7 +20,7 @@ function work(clock: SimClock, turn: TurnWork, commandMs: number, bytes: number 
   return Number.POSITIVE_INFINITY;
 }
 
-test('a turn is over once it has had its time, to a few small commands, and the next has as much', async () => {
+test('small commands stop soon after the time budget is used up, and each turn gets a new budget', async () => {
   const scheduler = new Scheduler();
   const clock = new SimClock(scheduler);
   const turn = new TurnWork(clock, SILENT_PROBE);
@@ -34,12 +34,12 @@ test('a turn is over once it has had its time, to a few small commands, and the 
   }
 });
 
-test('large commands are looked at one by one', () => {
+test('the time budget is checked after every large command', () => {
   const clock = new SimClock(new Scheduler());
   assert.equal(work(clock, new TurnWork(clock, SILENT_PROBE), 1, 1024 * 1024), TURN_WORK_MS);
 });
 
-test('the first command of a turn runs, however cruel the world is', async () => {
+test('the first command of a turn always runs, even when the simulator forces the budget to expire', async () => {
   const scheduler = new Scheduler();
   const clock = new SimClock(scheduler);
   const probe = new SimProbe({ random: new SimRandom(1), cruelty: 1 });
@@ -51,7 +51,7 @@ test('the first command of a turn runs, however cruel the world is', async () =>
   }
 });
 
-test('time that passes between turns is nobody’s', async () => {
+test('time between event-loop turns does not count against the budget', async () => {
   const scheduler = new Scheduler();
   const clock = new SimClock(scheduler);
   const turn = new TurnWork(clock, SILENT_PROBE);

@@ -1,4 +1,4 @@
-/** Merges the records of other replicas into the leader's, page by page (`old-copies.ts` in `@torc/cluster`). */
+/** Merges the records of other replicas into the leader's, page by page (`restored-replica-merger.ts`). */
 import { DamageError, Refusal } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
 import { winnerType } from '@torc/base/record/single';

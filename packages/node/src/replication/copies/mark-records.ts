@@ -205,7 +205,7 @@ export function loggedMark(
 }
 
 /**
- * Whether the engine holds any replication state (marks). Only ring members write it, so this shows whether the data
+ * Whether the engine holds any replication state. Only ring members write it, so this shows whether the data
  * has ever belonged to one.
  */
 export function hasMarks(engine: Engine): boolean {

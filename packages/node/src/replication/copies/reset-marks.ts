@@ -1,5 +1,5 @@
 /**
- * Resets the persisted replication state (marks) of a directory that was restored from a backup, before the replication
+ * Resets the persisted replication state of a directory that was restored from a backup, before the replication
  * protocol reads it.
  */
 import { DiskError } from '@torc/base/errors';

@@ -22,7 +22,7 @@ const key = fc
   .tuple(fc.nat(1), fc.nat(300), fc.constantFrom(0, 0, 0, 0, 0, 0, 100, 9000))
   .map(([bucket, name, padding]) => `\0${String.fromCharCode(bucket)}\0\0\0\0${name}${'.'.repeat(padding)}`);
 
-test('each key is listed once, and earlier lists stay as they were', () => {
+test('a key set lists each key once, and adding keys does not change lists returned earlier', () => {
   fc.assert(
     fc.property(fc.array(fc.array(key, { maxLength: 100, size: 'max' }), { maxLength: 6 }), (additions) => {
       const [set, model] = [new EngineKeySet(SECRET), new Set<string>()];
@@ -38,7 +38,7 @@ test('each key is listed once, and earlier lists stay as they were', () => {
   );
 });
 
-test('keys with the same hash are told apart, and repeated keys take no memory', () => {
+test('keys with the same hash are kept separately, and duplicate keys use no more memory', () => {
   // These keys differ only in their ring position, which the hash ignores.
   const keys = keyList(['\0\0aaaakey', '\0\0bbbbkey'].map(latin1Bytes));
   const set = new EngineKeySet(SECRET);

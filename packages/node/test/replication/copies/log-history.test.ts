@@ -50,7 +50,7 @@ function historyOf({ copies }: CopiesWorld): unknown[] | undefined {
   return history && [history.since.number, ...history.entries.map(({ upTo, keys }) => [upTo?.number, numbersOf(keys)])];
 }
 
-test('a history has the keys since the first bookmark, dated by the next one, over several starts', async () => {
+test('the recovered history has every key logged since the first position bookmark, across restarts', async () => {
   const options = { ...OPTIONS, engine: { ...OPTIONS.engine, memtableBytes: 1 << 23, logBytes: 1 << 23 } };
   const world = await bookmarked(options);
   world.write(KEYS[2] as string, LARGE_VALUE);
@@ -65,7 +65,7 @@ test('a history has the keys since the first bookmark, dated by the next one, ov
   }
 });
 
-test('a flush that removes the last bookmark is followed by a new one, and an idle node writes no more', async () => {
+test('a position bookmark is written again after a flush removes it, but not repeatedly on an idle node', async () => {
   const world = await bookmarked();
   await world.flush();
   await tick(world, 2);
@@ -84,12 +84,12 @@ const ENDS: Readonly<Record<string, (world: CopiesWorld) => void>> = {
   'a full copy': ({ copies }) => copies.markPartition(PARTITION, withState('behind')),
   damage: ({ copies }) => copies.markPartition(PARTITION, withState('damaged')),
   'a catch-up': ({ copies }) => copies.markPartition(PARTITION, following(streamOf(2, 9, 9), at(9), at(9))),
-  'a drop': ({ copies }) => copies.drop(PARTITION),
-  'a restore': ({ parts }) => resetMarks(parts.engine),
+  'dropping the replica': ({ copies }) => copies.drop(PARTITION),
+  'a restore from a backup': ({ parts }) => resetMarks(parts.engine),
 };
 
 for (const [name, end] of Object.entries(ENDS)) {
-  test(`${name} ends the history, even if the copy is whole again and no bookmark follows`, async () => {
+  test(`${name} invalidates the change history in the log, even if the replica is complete again`, async () => {
     const world = await bookmarked();
     end(world);
     world.copies.markPartition(PARTITION, STOPPED);
@@ -98,7 +98,7 @@ for (const [name, end] of Object.entries(ENDS)) {
   });
 }
 
-test('after a catch-up the next tick begins a new history', async () => {
+test('after a catch-up, the next tick starts a new change history in the log', async () => {
   const world = await bookmarked();
   ENDS['a catch-up']?.(world);
   world.copies.markStream(streamOf(2, 9, 9));
@@ -106,7 +106,7 @@ test('after a catch-up the next tick begins a new history', async () => {
   assert.deepEqual(historyOf(await world.restart()), [9]);
 });
 
-test("this node's own term does not end the history", async () => {
+test('becoming the leader does not invalidate the change history in the log', async () => {
   const world = await bookmarked();
   world.copies.markPartition(PARTITION, following(streamOf(1, 9, 9), at(9), at(9)));
   world.copies.markStream(streamOf(1, 9, 9));
@@ -114,13 +114,13 @@ test("this node's own term does not end the history", async () => {
   assert.deepEqual(historyOf(await world.restart()), [1, [undefined, [1]]]);
 });
 
-test('a damaged log gives no history', async () => {
+test('no change history is recovered from a damaged commit log', async () => {
   const world = await (await bookmarked()).restart();
   world.disk.flipBit(logName(1), 100, 0);
   assert.equal(historyOf(world), undefined);
 });
 
-test('an idle leader stores its last commit, also that of an empty append', async () => {
+test('an idle leader persists its commit position, even if the last committed append was empty', async () => {
   const world = await new CopiesWorld(1).open();
   const own = streamOf(1, 5, 4);
   world.copies.markPartition(PARTITION, following(own, at(1), at(1)));
