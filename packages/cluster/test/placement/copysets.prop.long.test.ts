@@ -10,7 +10,7 @@ import { type ClassPlan, planReplicas } from '../../src/placement/plan.ts';
 import type { Topology } from '../../src/topology/topology.ts';
 import { carriedOut, changed, CHANGES, movedReplicas, planned } from '../support/changes.ts';
 import { faultsOfPlan } from '../support/judge.ts';
-import { clusterOf, copies, drawClass, drawMembers, member } from '../support/worlds.ts';
+import { clusterOf, classWithReplicas, drawClass, drawMembers, member } from '../support/worlds.ts';
 
 /** `TORC_ROUNDS` multiplies the number of test cases. */
 const CLUSTERS = 60 * Number(process.env['TORC_ROUNDS'] ?? 1);
@@ -22,7 +22,7 @@ function drawRing(random: SimRandom, nodes: number): Topology {
 
 function evenRing(nodes: number, racks: number, partitionBits: number): Topology {
   const members = Array.from({ length: nodes }, (_, n) => member(`n${n}`, n + 1, { rack: `rack-${n % racks}` }));
-  return planned(clusterOf(members, partitionBits, copies(3)));
+  return planned(clusterOf(members, partitionBits, classWithReplicas(3)));
 }
 
 function regrouped(topology: Topology): Topology {

@@ -12,7 +12,7 @@ import type { PlacedClass, Topology } from '../../src/topology/topology.ts';
 import { carriedOut, movedReplicas, changed, CHANGES, planned } from '../support/changes.ts';
 import { fewestMoves } from '../support/fewest-moves.ts';
 import { candidatesOf, faultsOfPlan } from '../support/judge.ts';
-import { clusterOf, copies, drawClass, drawCluster, drawMembers, member } from '../support/worlds.ts';
+import { clusterOf, classWithReplicas, drawClass, drawCluster, drawMembers, member } from '../support/worlds.ts';
 
 /** `TORC_ROUNDS` multiplies the number of test cases. */
 const PLANS = 600 * Number(process.env['TORC_ROUNDS'] ?? 1);
@@ -49,7 +49,7 @@ test('a change of a small cluster moves at most 10 % or one replica more than th
 
 test('the minimum-moves oracle exposes a plan with unnecessary moves', () => {
   const members = ['a', 'b', 'c', 'd'].map((id, node) => member(id, node + 1));
-  const topology = planned(clusterOf(members, 3, copies(2)));
+  const topology = planned(clusterOf(members, 3, classWithReplicas(2)));
   const [planOf] = planReplicas(topology).classes;
   assert.equal(fewestMoves(topology, topology.classes[0] as PlacedClass, planOf as ClassPlan), 0);
   // Shift all replicas by one partition: the plan is equally good, but nearly everything moves.
@@ -86,7 +86,7 @@ test('adding, removing or reweighting a node moves at most 1.1 times the minimum
     const members = Array.from({ length: nodes }, (_, node) =>
       member(`n${node}`, node + 1, { rack: `rack-${node % 7}`, weight: 100 + random.below(100) }),
     );
-    const topology = planned(clusterOf(members, 12, copies(3)));
+    const topology = planned(clusterOf(members, 12, classWithReplicas(3)));
     const joined = addMember(topology, { ...member('new', 0), rack: 'rack-0' });
     const one = random.pick(members).actor;
     for (const next of [
@@ -111,13 +111,13 @@ test('replanning after a plan has been applied produces no edits', () => {
 
 test('doubling the partitions of a balanced cluster moves at most as many replicas as it has nodes', () => {
   const members = Array.from({ length: 10 }, (_, node) => member(`n${node}`, node + 1));
-  const doubled = doublePartitions(planned(clusterOf(members, 8, copies(3))));
+  const doubled = doublePartitions(planned(clusterOf(members, 8, classWithReplicas(3))));
   assert.ok(movedReplicas(doubled, planReplicas(doubled)) <= members.length);
 });
 
 test('a replacement member takes over exactly the replicas of the old one, which can then be removed', () => {
   const members = Array.from({ length: 6 }, (_, node) => member(`n${node}`, node + 1));
-  const topology = planned(clusterOf(members, 6, copies(3)));
+  const topology = planned(clusterOf(members, 6, classWithReplicas(3)));
   const held = topology.classes[0]?.placements.filter(({ replicas }) =>
     replicas.some(({ actor }) => actor === 3),
   ).length;

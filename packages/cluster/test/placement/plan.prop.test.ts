@@ -18,7 +18,7 @@ import {
   silenceFaults,
   spreadFaults,
 } from '../support/judge.ts';
-import { clusterOf, copies, drawCluster, member } from '../support/worlds.ts';
+import { clusterOf, classWithReplicas, drawCluster, member } from '../support/worlds.ts';
 
 /** `TORC_ROUNDS` multiplies the number of test cases. */
 const CLUSTERS = 600 * Number(process.env['TORC_ROUNDS'] ?? 1);
@@ -54,7 +54,7 @@ test('the plan does not depend on the order of the members', () => {
 
 test("without failure-domain limits, a node's share of replicas is proportional to its weight", () => {
   const members = Array.from({ length: 50 }, (_, node) => member(`n${node}`, node + 1, { weight: 100 + node }));
-  const [plan] = planReplicas(clusterOf(members, 10, copies(3))).classes;
+  const [plan] = planReplicas(clusterOf(members, 10, classWithReplicas(3))).classes;
   const weights = members.reduce((sum, { weight }) => sum + weight, 0);
   for (const { actor, weight } of members) {
     const share = (3 * 1024 * weight) / weights;
@@ -65,7 +65,7 @@ test("without failure-domain limits, a node's share of replicas is proportional 
 test("replicas beyond a heavy node's limit are divided equally among the other nodes", () => {
   const members = ['a', 'b', 'c', 'd'].map((id, node) => member(id, node + 1));
   const heavy = members.with(0, member('a', 1, { weight: 10_000 }));
-  const plan = planReplicas(clusterOf(heavy, 4, copies(2)));
+  const plan = planReplicas(clusterOf(heavy, 4, classWithReplicas(2)));
   assert.deepEqual(
     heavy.map(({ actor }) => Math.round((plan.classes[0]?.shares.get(actor) ?? 0) * 1000)),
     [16_000, 5333, 5333, 5333],
@@ -83,7 +83,7 @@ test("replicas beyond a heavy node's limit are divided equally among the other n
 
 test('in a new 60-node cluster, each node shares partitions with at least 30 others', () => {
   const members = Array.from({ length: 60 }, (_, node) => member(`n${node}`, node + 1));
-  const [placed] = planned(clusterOf(members, 10, copies(3))).classes;
+  const [placed] = planned(clusterOf(members, 10, classWithReplicas(3))).classes;
   for (const { actor } of members) {
     const rows = placed?.placements.filter(({ replicas }) => replicas.some((replica) => replica.actor === actor)) ?? [];
     const partners = new Set(rows.flatMap(({ replicas }) => replicas.map((replica) => replica.actor)));
@@ -93,7 +93,7 @@ test('in a new 60-node cluster, each node shares partitions with at least 30 oth
 
 test('two placement classes give their leftover replicas to different nodes', () => {
   const members = Array.from({ length: 11 }, (_, node) => member(`n${node}`, node + 1));
-  const plan = planReplicas(clusterOf(members, 6, copies(3, 'one'), copies(3, 'two')));
+  const plan = planReplicas(clusterOf(members, 6, classWithReplicas(3, 'one'), classWithReplicas(3, 'two')));
   const rounded = plan.classes.map(({ replicas }) =>
     members.filter(({ actor }) => replicas.filter((one) => one === actor).length === Math.ceil((3 * 64) / 11)),
   );
@@ -105,7 +105,7 @@ const world = (): { topology: Topology; plan: Plan; planned: ClassPlan } => {
   const members = Array.from({ length: 12 }, (_, node) =>
     member(`n${node}`, node + 1, { rack: `rack-${node % 4}`, dc: `dc-${Math.floor((node % 4) / 2)}` }),
   );
-  const topology = clusterOf(members, 6, copies(3));
+  const topology = clusterOf(members, 6, classWithReplicas(3));
   const plan = planReplicas(topology);
   return { topology, plan, planned: plan.classes[0] as ClassPlan };
 };

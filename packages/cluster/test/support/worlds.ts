@@ -29,7 +29,7 @@ export function clusterOf(members: readonly Member[], partitionBits: number, ...
   return { ...first, members: sorted, nextActor: (sorted.at(-1)?.actor ?? 0) + 1, voters: [sorted[0]?.actor ?? 1] };
 }
 
-export function copies(count: number, name = 'class'): PlacementClass {
+export function classWithReplicas(count: number, name = 'class'): PlacementClass {
   return { name, copies: count, copiesByDc: [] };
 }
 
@@ -63,10 +63,10 @@ export function drawMembers(random: SimRandom, nodes: number): Member[] {
 
 export function drawClass(random: SimRandom, members: readonly Member[]): PlacementClass {
   const dcs = [...new Set(members.map(({ dc }) => dc))].sort();
-  if (random.chance(0.75)) return copies(random.pick([1, 2, 3, 3, 3, 4, 5, 7]));
+  if (random.chance(0.75)) return classWithReplicas(random.pick([1, 2, 3, 3, 3, 4, 5, 7]));
   const copiesByDc = dcs.flatMap((dc) => (random.chance(0.8) ? [{ dc, copies: 1 + random.below(3) }] : []));
   const sum = copiesByDc.reduce((total, one) => total + one.copies, 0);
-  return sum === 0 ? copies(3) : { name: 'class', copies: sum, copiesByDc };
+  return sum === 0 ? classWithReplicas(3) : { name: 'class', copies: sum, copiesByDc };
 }
 
 export function drawCluster(random: SimRandom): Topology {

@@ -14,7 +14,7 @@ import {
 import { checked, faultsOf } from '../../src/topology/faults.ts';
 import { TopologyError, type Topology, type Bucket } from '../../src/topology/topology.ts';
 import { planned } from '../support/changes.ts';
-import { clusterOf, copies, member } from '../support/worlds.ts';
+import { clusterOf, classWithReplicas, member } from '../support/worlds.ts';
 
 const PLACE = { host: 'h1', rack: 'r1', dc: 'd1', weight: 100 };
 
@@ -24,13 +24,13 @@ function fresh(): Topology {
     formatNumber: 1,
     partitionBits: 2,
     member: { id: 'n1', ...PLACE },
-    classes: [copies(3, 'three')],
+    classes: [classWithReplicas(3, 'three')],
     buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'three' }],
   });
 }
 
 function three(): Topology {
-  return planned(clusterOf([member('a', 1), member('b', 2), member('c', 3)], 2, copies(3)));
+  return planned(clusterOf([member('a', 1), member('b', 2), member('c', 3)], 2, classWithReplicas(3)));
 }
 
 function refuses(edit: () => Topology, why: RegExp): void {
@@ -55,7 +55,7 @@ test('every edit increments the epoch and leaves the previous topology unchanged
     addMember(before, { id: 'n2', ...PLACE }),
     changeMember(before, 1, { weight: 7 }),
     setVoters(before, [1]),
-    putClass(before, copies(1, 'one')),
+    putClass(before, classWithReplicas(1, 'one')),
     doublePartitions(before),
   ];
   for (const one of after) assert.equal(one.epoch, 2);
@@ -98,7 +98,7 @@ test('an edit that would make the topology invalid is rejected with the reason',
   refuses(() => setVoters(fresh(), []), /0 voters/);
   refuses(() => setVoters(fresh(), [2]), /voter 2 is not a member/);
   refuses(() => setVoters(three(), [1, 1]), /contain a duplicate/);
-  refuses(() => putClass(fresh(), copies(16, 'many')), /requests 16 replicas/);
+  refuses(() => putClass(fresh(), classWithReplicas(16, 'many')), /requests 16 replicas/);
   refuses(
     () => putClass(fresh(), { name: 'x', copies: 3, copiesByDc: [{ dc: 'd1', copies: 2 }] }),
     /add up to 2 instead of 3/,

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { changeMember } from '../../src/topology/edits.ts';
 import { changeReplicas, type ReplicaEdit } from '../../src/topology/replica-edits.ts';
 import { TopologyError, type Placement, type Topology } from '../../src/topology/topology.ts';
-import { clusterOf, copies, member } from '../support/worlds.ts';
+import { clusterOf, classWithReplicas, member } from '../support/worlds.ts';
 
 const AT = { placementClass: 'class', partition: 1 } as const;
 
@@ -17,7 +17,7 @@ const AT = { placementClass: 'class', partition: 1 } as const;
 function five(): Topology {
   const members = ['a', 'b', 'c', 'd', 'e'].map((id, at) => member(id, at + 1));
   const replicas: ReplicaEdit[] = [1, 2, 3].map((to) => ({ ...AT, kind: 'add', to }));
-  return changeReplicas(clusterOf(members, 1, copies(3)), replicas);
+  return changeReplicas(clusterOf(members, 1, classWithReplicas(3)), replicas);
 }
 
 function placementOf(topology: Topology, partition = 1): Placement | undefined {

@@ -11,12 +11,13 @@ import type { ShapePlan } from './plan.ts';
 
 export function planTopology({ members, partitionBits, copies, otherCopies, isUnsharded }: ShapePlan): Topology {
   const isOnePlace = members.every(({ dc }) => dc === copies[0]?.dc);
+  const byDc = copies.map((one): DcCopies => ({ dc: one.dc, copies: one.copies }));
   const others = otherCopies === undefined ? [] : [Math.min(otherCopies, members.length)];
   const sharded = topologyOf({
     members: members.map((member) => ({ ...member, weight: 100 })),
     partitionBits,
     classes: [
-      { name: 'main', copies: copiesOf(copies), copiesByDc: isOnePlace ? [] : copies },
+      { name: 'main', copies: copiesOf(byDc), copiesByDc: isOnePlace ? [] : byDc },
       ...others.map((count) => ({ name: 'other', copies: count, copiesByDc: [] })),
     ],
     buckets: [

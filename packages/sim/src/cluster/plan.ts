@@ -6,7 +6,6 @@
  * removing one client does not change the random choices of another.
  */
 import type { Level } from '@torc/base/level';
-import type { DcCopies } from '@torc/cluster/topology/topology';
 import type { CollectionType } from './collections/draw-commands.ts';
 import { FAULT_KINDS, type Fault } from './fault-plan.ts';
 
@@ -32,7 +31,7 @@ export interface ShapePlan {
   /** The ring has 2^partitionBits partitions. */
   readonly partitionBits: number;
   /** The number of replicas that each partition has in each data centre. */
-  readonly copies: readonly DcCopies[];
+  readonly copies: readonly { readonly dc: string; readonly copies: number }[];
   /** The number of replicas per key in an optional third database. Its replicas may be placed in any data centre. */
   readonly otherCopies?: number;
   /** Whether database 0, which has most of the load, is unsharded. */
